@@ -5,6 +5,8 @@ import type { Command } from '../../../../src/core/state/command.ts';
 import { registration } from '../../state/broker-set-fixture.ts';
 import { CLUSTER, NAME } from './broker-signs.ts';
 import { BrokerTier, IDC_A, IDC_B, NODES } from './broker-tier.ts';
+import { epochFile } from './epoch-file.ts';
+import { haAddressOf } from './fake-brokers.ts';
 
 const SITES = [IDC_A, IDC_A, IDC_B] as const;
 const propose = (world: BrokerTier, command: Command) =>
@@ -30,8 +32,9 @@ function taken(come: readonly number[] = [1, 2, 3]): BrokerTier {
   for (const broker of world.brokers) {
     broker.role = broker.id === 1 ? 'master' : 'slave';
     broker.follows = 1;
+    broker.learnAddress(haAddressOf(1));
     broker.masterEpoch = 5;
-    broker.epochs = [3, 5];
+    broker.epochs = epochFile(3, 5);
     broker.log = Array.from({ length: broker.id === 3 ? 10 : 50 }, (_, index) => `5:old-${index}`);
     broker.syncStateSet = [1, 2];
     broker.syncStateSetEpoch = 41;
@@ -94,7 +97,7 @@ test('where nobody reigns, one whose id shows that there are others waits for th
 
 test('a broker that is ahead of the committed epoch is not contradicted: an election goes above it', () => {
   const world = new BrokerTier(SITES).begin();
-  world.broker(2).epochs = [1, 7];
+  world.broker(2).epochs = epochFile(1, 7);
   world.broker(2).masterEpoch = 7;
   world.until(() => world.set.masterEpoch > 7, 'above', 12_000);
   world.until(() => world.isWhole(), 'whole', 20_000);
@@ -105,12 +108,12 @@ test('a broker that is ahead of the committed epoch is not contradicted: an elec
 test('an epoch that cannot be is no epoch: nothing is decided by it, and nobody ends for it', () => {
   const world = new BrokerTier(SITES).begin();
   world.kill(1);
-  world.broker(2).epochs = [MAX_EPOCH];
-  world.broker(3).epochs = [1.5];
+  world.broker(2).epochs = epochFile(MAX_EPOCH);
+  world.broker(3).epochs = epochFile(1.5);
   world.run(12_000);
   assert.equal(world.set.master, null, 'neither of them proves what it holds');
   assert.equal(world.set.masterEpoch, 2);
-  world.broker(2).epochs = [1];
+  world.broker(2).epochs = epochFile(1);
   world.until(() => world.set.master === 2, 'elected', 12_000);
 });
 
@@ -121,7 +124,7 @@ test('a set without a master takes over the epoch of a broker that is ahead', ()
   world.kill(1);
   world.until(() => world.set.master === null, 'without a master');
   world.broker(2).state = 'up';
-  world.broker(2).epochs = [1, 9];
+  world.broker(2).epochs = epochFile(1, 9);
   world.until(() => world.set.masterEpoch === 9, 'raised', 10_000);
   assert.equal(world.set.master, null, 'it is not in the sync state set');
   world.broker(1).restart();

@@ -1,126 +1,115 @@
 /**
- * Simulated clusters with one set of brokers under faults drawn from a seed: brokers that die, hang and come back, lines that break in
- * one direction or both, an IDC that is cut off, leaders that crash or hand over in the middle of anything, lost messages,
- * operators that move masters, brokers that come back with epochs that nobody here has given.
- * Then all is healed, and the set has to come to rest with one master, with everything that was ever acknowledged.
+ * Judges many lives (`set-life.ts`) of each way to run a broker set. The seed also chooses between three and four
+ * brokers, and between degrading and blocking. `TEST_SEED=7` begins with that seed.
  */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
-import { seededRandom } from '../../../../src/core/primitives/seeded-random.ts';
-import { CLUSTER, NAME } from './broker-signs.ts';
-import { BrokerTier, IDC_A, IDC_B, NODES } from './broker-tier.ts';
-import { OBSTACLES } from './fake-brokers.ts';
+import { type TestContext, test } from 'node:test';
+import { cases, SEED } from '../../../support/run-length.ts';
+import { BrokerTier } from './broker-tier.ts';
+import { appendEpoch } from './epoch-file.ts';
+import { type FakeBroker, OBSTACLES } from './fake-brokers.ts';
+import { type Fault, live } from './set-life.ts';
+import {
+  BEFORE_5_4,
+  blockOnShortage,
+  COARSE_TICK_MS,
+  FOUR,
+  PLUG_IN,
+  runningSet,
+  STOCK,
+  THREE,
+} from './set-ups.ts';
 
-const LIVES = 24;
-const FAULTS_MS = 40_000;
+function worldOf(traits: Partial<FakeBroker>, seed: number): BrokerTier {
+  const world = runningSet(traits, seed % 2 === 0 ? FOUR : THREE, seed);
+  if (seed % 3 === 0) blockOnShortage(world);
+  return world;
+}
 
-function live(
-  seed: number,
-  world = new BrokerTier([IDC_A, IDC_A, IDC_B], seed),
-): { readonly elections: number; readonly epoch: number } {
-  world.begin();
-  const random = seededRandom(seed);
-  const pick = <Value>(from: readonly Value[]): Value => {
-    const picked = from[random.integer(0, from.length)];
-    assert.ok(picked !== undefined);
-    return picked;
-  };
-  const faults: readonly (() => void)[] = [
-    () => world.kill(pick(world.brokers).id),
-    () => world.kill(world.set.master ?? 1),
-    () => {
-      pick(world.brokers).state = 'silent';
-    },
-    () => {
-      world.broker(world.set.master ?? 1).state = 'silent';
-    },
-    () => world.cutSite(pick([IDC_A, IDC_B])),
-    () => {
-      pick(world.brokers).unreachableFrom.add(pick(NODES));
-    },
-    () => world.hangUp(pick(world.brokers).id, [pick(NODES)]),
-    () => {
-      const node = world.tier.leader();
-      if (node === null) return;
-      world.tier.crash(node);
-      world.run(random.integer(100, 3_000));
-      world.tier.start(node);
-    },
-    () => {
-      const node = world.tier.leader();
-      if (node !== null) world.tier.input(node, { kind: 'handOver' });
-    },
-    () => {
-      world.loss = 0.2;
-    },
-    () => move(world, pick(world.brokers).id),
-    () => {
-      // It has been somewhere that this tier does not know of.
-      const broker = pick(world.brokers);
-      broker.epochs = [...broker.epochs, Math.max(broker.masterEpoch, world.set.masterEpoch) + 2];
-    },
-    () => repair(world),
-    () => repair(world),
-  ];
-  const end = world.tier.now.monotonicMs + FAULTS_MS;
-  while (world.tier.now.monotonicMs < end) {
-    pick(faults)();
-    world.run(random.integer(50, 6_000));
-  }
-  repair(world);
-  world.until(() => world.tier.leader() !== null && world.isWhole(), `at rest (seed ${seed})`, 90_000);
-  assert.equal(world.masters().length, 1, `one master (seed ${seed})`);
+function losesNothing(world: BrokerTier): void {
   world.judge();
-  return { elections: world.state.brokerSetHistory.length, epoch: world.set.masterEpoch };
+  assert.deepEqual(world.unhandled(), [], 'acknowledged messages have reached no handler');
 }
 
-/** An operator wants this one, whatever comes of it. */
-function move(world: BrokerTier, brokerId: number): void {
-  const node = world.tier.leader();
-  if (node === null) return;
-  const name = { cluster: CLUSTER, name: NAME, brokerId };
-  const request = { kind: 'electMaster', ...name, designated: true, unsafe: false, by: 'eve' } as const;
-  world.tier.request(node, { type: 'brokerSet', request });
-}
+type Lives = {
+  readonly count: number;
+  readonly begin: (seed: number) => BrokerTier;
+  readonly judge?: (world: BrokerTier) => void;
+  readonly moreFaults?: readonly Fault[];
+};
 
-function repair(world: BrokerTier): void {
-  world.heal();
-  for (const broker of world.brokers) {
-    if (broker.state === 'down') broker.restart();
-    broker.state = 'up';
-  }
-}
-
-test(`in ${LIVES} lives no message that was acknowledged is lost, and no epoch has two masters`, () => {
-  let elections = 0;
-  let highest = 0;
-  for (let seed = 1; seed <= LIVES; seed += 1) {
-    const came = live(seed);
-    elections += came.elections;
-    highest = Math.max(highest, came.epoch);
-  }
-  // Lives in which nothing happens prove nothing.
-  assert.ok(elections >= LIVES * 2, `${elections} elections`);
-  assert.ok(highest > 3, `epoch ${highest}`);
-});
-
-test('the same holds where only the nodes drop silent slaves', () => {
-  let drops = 0;
-  for (let seed = 1; seed <= 8; seed += 1) {
-    const world = new BrokerTier([IDC_A, IDC_A, IDC_B], seed).upgraded().with({ noticesSilence: false });
-    live(seed, world);
-    drops += world.logged.filter((line) => line.endsWith('brokerSet.membersStuck')).length;
-  }
-  assert.ok(drops >= 4, `${drops} drops`);
-});
-
-test('the same holds where no broker can be asked, also with rare heartbeats', () => {
-  let elections = 0;
-  for (const [position, obstacle] of Object.values(OBSTACLES).entries())
-    for (const [turn, heartbeatMs] of [1_000, 2_000].entries()) {
-      const seed = 1 + 2 * position + turn;
-      const world = new BrokerTier([IDC_A, IDC_A, IDC_B], seed).upgraded().with({ obstacle, heartbeatMs });
-      elections += live(seed, world).elections;
+function runLives(t: TestContext, { count, begin, judge = losesNothing, moreFaults }: Lives) {
+  const totals = {
+    lives: count,
+    elections: 0,
+    acknowledged: 0,
+    livesWithLoss: 0,
+    dropsByNodes: 0,
+    emptied: 0,
+  };
+  const failures: string[] = [];
+  for (let seed = SEED; seed < SEED + count; seed += 1) {
+    const world = begin(seed);
+    try {
+      totals.emptied += live(world, seed, moreFaults);
+      judge(world);
+      if (world.lost().length > 0) totals.livesWithLoss += 1;
+    } catch (error) {
+      failures.push(`seed ${seed}: ${String(error)}`);
     }
-  assert.ok(elections >= 16, `${elections} elections`);
+    totals.elections += world.logged.filter((line) => line.endsWith('brokerSet.elected')).length - 1;
+    totals.dropsByNodes += world.logged.filter((line) => line.endsWith('brokerSet.membersStuck')).length;
+    totals.acknowledged += world.acknowledged.size;
+  }
+  t.diagnostic(JSON.stringify(totals));
+  assert.ok(failures.length === 0, failures.join('\n'));
+  assert.ok(totals.elections >= count, 'lives without elections prove nothing');
+  return totals;
+}
+
+test('with the plug-in, every acknowledged message reaches the handlers, and no broker needs an operator', (t) => {
+  const { emptied } = runLives(t, { count: cases(3_000, 18), begin: (seed) => worldOf(PLUG_IN, seed) });
+  assert.equal(emptied, 0);
+});
+
+test('releases before 5.4 lose nothing either, also where only the nodes drop silent slaves', (t) => {
+  const begin = (seed: number) => worldOf({ ...BEFORE_5_4, noticesSilence: seed % 5 === 0 }, seed);
+  assert.ok(runLives(t, { count: cases(600, 18), begin }).dropsByNodes > 0);
+});
+
+test('stock brokers of 5.5 lose messages, but no member ever differs from its master', (t) => {
+  const judge = (world: BrokerTier) => assert.deepEqual(world.divergedMembers(), [], world.describe());
+  assert.ok(
+    runLives(t, { count: cases(600, 18), begin: (seed) => worldOf(STOCK, seed), judge }).livesWithLoss > 0,
+  );
+});
+
+test('nothing is lost while only some brokers have the plug-in', (t) => {
+  const begin = (seed: number): BrokerTier => {
+    const world = new BrokerTier(THREE, seed, COARSE_TICK_MS).upgraded().with(PLUG_IN);
+    Object.assign(world.broker(1 + (seed % THREE.length)), BEFORE_5_4, { hasPlugIn: false });
+    return world.begin();
+  };
+  runLives(t, { count: cases(300, 6), begin });
+});
+
+test('nothing is lost where no broker can be asked, also with rare heartbeats', (t) => {
+  const variants = [PLUG_IN, BEFORE_5_4].flatMap((traits) =>
+    Object.values(OBSTACLES).map((obstacle) => ({ ...traits, obstacle })),
+  );
+  const begin = (seed: number) =>
+    worldOf({ ...variants[seed % variants.length], heartbeatMs: seed % 5 < 2 ? 2_000 : 1_000 }, seed);
+  runLives(t, { count: cases(300, 8), begin });
+});
+
+test('nothing is lost if a member reports an epoch that this tier has never given', (t) => {
+  const skipEpochs: Fault = (world, pick) => {
+    const broker = world.broker(pick(world.set.syncStateSet));
+    appendEpoch(broker, { epoch: world.set.masterEpoch + 2, start: broker.log.length });
+  };
+  runLives(t, {
+    count: cases(100, 8),
+    begin: (seed) => worldOf(PLUG_IN, seed),
+    moreFaults: [skipEpochs, skipEpochs],
+  });
 });

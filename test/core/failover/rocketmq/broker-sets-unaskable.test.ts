@@ -154,7 +154,7 @@ test('a broker that refuses its role is told ever more rarely, and no more once 
   const world = behind(OBSTACLES.acl);
   const slave = world.broker(3);
   // Its heartbeats keep the old epoch, as those of a set to which nothing is written.
-  slave.replicate = () => undefined;
+  slave.learnAddress = () => undefined;
   world.kill(1);
   const toldWithin = (ms: number): number => {
     world.asked.length = 0;

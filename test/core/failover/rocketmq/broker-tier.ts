@@ -3,6 +3,7 @@
  * driver would answer, and faults of brokers, lines and nodes. What is committed is read off the nodes' disks and applied
  * once more by an oracle, which also remembers every message that was acknowledged.
  */
+
 import assert from 'node:assert/strict';
 import type { ClientReply } from '../../../../src/core/leader/requests.ts';
 import type { BrokerAnswer, BrokerAsk } from '../../../../src/core/leader/rocketmq-port.ts';
@@ -14,14 +15,17 @@ import {
 } from '../../../../src/core/primitives/identifiers.ts';
 import { seededRandom } from '../../../../src/core/primitives/seeded-random.ts';
 import type { Command } from '../../../../src/core/state/command.ts';
-import type { BrokerSet } from '../../../../src/core/state/rocketmq/broker-set-state.ts';
+import type { BrokerSet, BrokerSetRecord } from '../../../../src/core/state/rocketmq/broker-set-state.ts';
 import type { MetadataState } from '../../../../src/core/state/state.ts';
 import { FEATURE_LEVEL } from '../../../../src/core/state/state-parts.ts';
 import { foundedTier, type LoopHarness, PLACES } from '../../node/loop-harness.ts';
 import type { AlertJudge } from './alert-judge.ts';
-import { CLUSTER, heartbeat, NAME, refOf } from './broker-signs.ts';
+import { BrokerRequests } from './broker-requests.ts';
+import { CLUSTER, heartbeat, NAME } from './broker-signs.ts';
 import { CommittedElections } from './committed-elections.ts';
-import { FakeBroker } from './fake-brokers.ts';
+import { FakeBroker, STEP_MS } from './fake-brokers.ts';
+import { FakeConsumer } from './fake-consumer.ts';
+import { replicate } from './fake-replication.ts';
 
 export const A = nodeName('pollux-a');
 export const B = nodeName('pollux-b');
@@ -30,7 +34,7 @@ export const NODES: readonly NodeName[] = [A, B, W];
 export const IDC_A = siteName('idc-a');
 export const IDC_B = siteName('idc-b');
 
-const STEP_MS = 100;
+const REGISTRATION_MS = 30_000;
 const CHECK_MS = 1_000;
 
 const siteOf = (node: NodeName): SiteName => PLACES.find((place) => place.node === node)?.site ?? IDC_A;
@@ -46,26 +50,37 @@ export class BrokerTier {
   readonly cutSites = new Set<string>();
   /** Part of all heartbeats, questions and peer messages that are lost. */
   loss = 0;
+  /** While this is set, no producer sends. */
+  isIdle = false;
+  /** How long the kernel keeps a silent connection. */
+  kernelTimeoutMs = 900_000;
   /** If set, it judges the alerts after every step. */
   alertJudge: AlertJudge | null = null;
   /** Who became master in which epoch, as the brokers took it. */
   readonly #reigns = new Map<number, number>();
   readonly #disks = new CommittedElections();
-  readonly #waiting = new Map<string, { broker: FakeBroker; node: NodeName; kind: 'alter' | 'elect' }>();
+  readonly #requests: BrokerRequests;
+  /** Two consumer groups, each with its one member in another IDC. */
+  readonly #consumers = [new FakeConsumer(IDC_A), new FakeConsumer(IDC_B)];
   readonly #random;
   #nextChannel = 1;
   #steps = 0;
-  #messages = 0;
 
-  constructor(sites: readonly SiteName[], seed = 1) {
+  constructor(sites: readonly SiteName[], seed = 1, tickMs?: number) {
     this.#random = seededRandom(seed * 7919 + 13);
     this.brokers = sites.map((site, index) => new FakeBroker(index + 1, site));
     const { tier } = foundedTier({
       seed,
+      tickMs,
       entriesBeforeSnapshot: 1_000_000,
       askBroker: (address, ask, node) => this.#ask(address, ask, node),
     });
     this.tier = tier;
+    this.#requests = new BrokerRequests({
+      tier,
+      reaches: (broker, node) => this.#reaches(broker, node),
+      someNode: (broker) => this.#someNode(broker),
+    });
     tier.onEffect = (node, effect) => {
       if (effect.kind === 'persist') this.#disks.written(node, effect.batch.entries);
       if (effect.kind === 'log') this.logged.push(`${node} ${effect.event}`);
@@ -106,10 +121,12 @@ export class BrokerTier {
 
   /** Every broker has an id and a place, the first is master, and all are in sync. */
   begin(): this {
-    for (const { id, address, site } of this.brokers) {
+    for (const { id, address, site, hasPlugIn, minInSyncReplicas } of this.brokers) {
       const name = { cluster: CLUSTER, name: NAME, brokerId: id, address, site };
       const registerCheckCode = `${address};${id}`;
       this.commit({ type: 'brokerSet.applyId', ...name, registerCheckCode });
+      if (hasPlugIn)
+        this.commit({ type: 'brokerSet.noteBroker', name: NAME, brokerId: id, hasPlugIn, minInSyncReplicas });
     }
     const name = { cluster: CLUSTER, name: NAME, brokerId: 1 };
     const request = { kind: 'electMaster', ...name, designated: false, unsafe: false, by: 'broker' } as const;
@@ -121,11 +138,7 @@ export class BrokerTier {
   }
 
   /** Gives every broker these traits. */
-  with(
-    traits: Partial<
-      Pick<FakeBroker, 'obstacle' | 'heartbeatMs' | 'pollMs' | 'noticesSilence' | 'isBusy' | 'closing'>
-    >,
-  ): this {
+  with(traits: Partial<FakeBroker>): this {
     for (const broker of this.brokers) Object.assign(broker, traits);
     return this;
   }
@@ -147,6 +160,20 @@ export class BrokerTier {
       return reply !== null;
     }, 'answered');
     return reply ?? assert.fail();
+  }
+
+  /** Moves the master, and returns the time until all brokers are in sync again. */
+  moveTo(brokerId: number): number {
+    assert.ok(this.elect(brokerId).ok);
+    return this.untilWhole();
+  }
+
+  untilWhole(): number {
+    return this.until(() => this.tier.leader() !== null && this.isWhole(), 'whole', 60_000);
+  }
+
+  get lastElection(): BrokerSetRecord {
+    return this.state.brokerSetHistory.at(-1) ?? assert.fail('no election');
   }
 
   msToPoll({ id, pollMs }: FakeBroker): number {
@@ -191,7 +218,14 @@ export class BrokerTier {
   kill(id: number): void {
     const broker = this.broker(id);
     broker.state = 'down';
+    broker.disconnect();
     this.#hangUp(broker, NODES);
+  }
+
+  /** Follows the remedy of the alert `brokerDiverged`. */
+  restartEmpty(id: number): void {
+    this.kill(id);
+    Object.assign(this.broker(id), { log: [], epochs: [] }).restart();
   }
 
   /** The connections of this broker to these nodes end. */
@@ -223,7 +257,8 @@ export class BrokerTier {
 
   describe(): string {
     const brokers = this.brokers.map(
-      ({ id, state, role, masterEpoch, log }) => `${id} ${state} ${role} ${masterEpoch} (${log.length})`,
+      ({ id, state, role, masterEpoch, log, epochs }) =>
+        `${id} ${state} ${role} ${masterEpoch} (${log.length}; ${epochs.map(({ epoch, start }) => `${epoch}@${start}`).join(' ')})`,
     );
     const { master, masterEpoch, syncStateSet } = this.set;
     return `master ${master} of ${masterEpoch}, in sync ${syncStateSet.join()}; ${brokers.join('; ')}; leader ${this.tier.leader()}`;
@@ -235,20 +270,40 @@ export class BrokerTier {
     const [newest] = this.#running().sort((one, other) => appliedIndex(other) - appliedIndex(one));
     assert.ok(newest !== undefined);
     this.#disks.judge(newest, appliedIndex(newest));
-    for (const message of this.acknowledged)
-      assert.ok(
-        this.currentMaster.log.includes(message),
-        `${message} was acknowledged and is lost; ${this.describe()}`,
-      );
+    const [lost] = this.lost();
+    assert.ok(lost === undefined, `${lost} was acknowledged and is lost; ${this.describe()}`);
+    assert.deepEqual(this.divergedMembers(), [], `members differ from their master; ${this.describe()}`);
+  }
+
+  /** The acknowledged messages that the master lacks. */
+  lost(): string[] {
+    const held = new Set(this.currentMaster.log);
+    return [...this.acknowledged].filter((message) => !held.has(message));
+  }
+
+  /** The acknowledged messages that have not reached the handler of each IDC's consumer. Call it when the set is whole. */
+  unhandled(): string[] {
+    return [...this.acknowledged].filter((message) =>
+      this.#consumers.some(({ handled }) => !handled.has(message)),
+    );
+  }
+
+  /** The members of the sync state set that hold another message than their master at some offset. */
+  divergedMembers(): number[] {
+    const { log } = this.currentMaster;
+    return this.set.syncStateSet.filter((id) =>
+      this.broker(id).log.some((message, offset) => message !== log[offset]),
+    );
   }
 
   #step(): void {
     this.#steps += 1;
     this.tier.run(STEP_MS);
+    this.#carryMessages();
     for (const broker of this.brokers) if (broker.state === 'up') this.#live(broker);
-    this.#answers();
+    this.#requests.deliver();
     for (const broker of this.brokers) {
-      for (const message of broker.acknowledgedAlone.splice(0)) this.acknowledged.add(message);
+      for (const message of broker.acknowledged.splice(0)) this.acknowledged.add(message);
       broker.closedForMs = Math.max(0, broker.closedForMs - STEP_MS);
       broker.ghostSteps =
         broker.role === 'master' && this.set.master !== broker.id ? broker.ghostSteps + 1 : 0;
@@ -276,9 +331,13 @@ export class BrokerTier {
     const offsetMs = broker.id * STEP_MS;
     const isDue = (everyMs: number): boolean => (this.#steps * STEP_MS + offsetMs) % everyMs === 0;
     if (isDue(broker.heartbeatMs)) for (const node of NODES) this.#heartbeat(broker, node);
-    if (broker.role === 'master') this.#write(broker);
-    if (isDue(broker.pollMs)) this.#poll(broker);
-    if (broker.role === 'master' && isDue(CHECK_MS)) this.#reportSyncStateSet(broker);
+    if (isDue(broker.pollMs)) this.#requests.poll(broker);
+    if (broker.role === 'fenced') return;
+    const { hasNewRole } = broker;
+    broker.hasNewRole = false;
+    if (broker.registers && (hasNewRole || isDue(REGISTRATION_MS))) this.#requests.register(broker);
+    if (broker.hasPlugIn && (hasNewRole || isDue(CHECK_MS))) this.#requests.askReplicationState(broker);
+    if (broker.role === 'master' && isDue(CHECK_MS)) this.#requests.reportSyncStateSet(broker);
   }
 
   #heartbeat(broker: FakeBroker, node: NodeName): void {
@@ -290,117 +349,29 @@ export class BrokerTier {
       broker.channels.set(node, channel);
     }
     const maxOffset = BigInt(broker.log.length);
-    const confirmOffset =
-      broker.role === 'master' && broker.reportsConfirmed ? BigInt(broker.confirmed) : maxOffset;
-    const said = { epoch: broker.epochs.at(-1) ?? 0, maxOffset, confirmOffset, zone: broker.site };
+    const confirmOffset = BigInt(broker.confirmOffset);
+    const said = { epoch: broker.epochs.at(-1)?.epoch ?? 0, maxOffset, confirmOffset, zone: broker.site };
     this.tier.input(node, { kind: 'broker', heard: heartbeat(broker.id, { channel, ...said }) });
   }
 
-  /** One message; acknowledged once everybody who has to hold it does: by its master alone where that is all of the set. */
-  #write(master: FakeBroker): void {
-    this.#messages += 1;
-    const isOpen = master.closedForMs <= 0 && master.syncStateSet.length >= master.minInSyncReplicas;
-    if (isOpen) master.log.push(`${master.masterEpoch}:${this.#messages}`);
-    for (const slave of this.brokers) {
-      const follows = slave.role === 'slave' && slave.follows === master.id;
-      if (!follows || slave.state !== 'up' || slave.masterEpoch !== master.masterEpoch) continue;
-      if (this.#isCut(slave.site, master.site) || this.#isLost()) continue;
-      slave.replicate(master, 20);
-      if (slave.log.length === master.log.length) master.caughtUpMs.set(slave.id, this.tier.now.monotonicMs);
-    }
-    const holders = new Set([...master.syncStateSet, ...(master.asked ?? []), ...master.doubted]);
-    const held = [...holders].map((id) => {
-      const one = this.brokers.find((broker) => broker.id === id);
-      // There is no such broker: nothing is acknowledged.
-      if (one === undefined) return 0;
-      return one === master ? master.log.length : this.#heldOf(one, master);
-    });
-    master.confirmed = Math.max(master.confirmed, Math.min(master.log.length, ...held));
-    for (const message of master.log.slice(0, Math.min(...held))) this.acknowledged.add(message);
-  }
-
-  /** How much of the master's log it has told the master of: it tells nobody whom it does not follow. */
-  #heldOf(slave: FakeBroker, master: FakeBroker): number {
-    const isLinked =
-      slave.state === 'up' &&
-      slave.role === 'slave' &&
-      slave.follows === master.id &&
-      slave.masterEpoch === master.masterEpoch &&
-      !this.#isCut(slave.site, master.site);
-    return isLinked ? slave.log.length : 0;
-  }
-
-  /** 1004, and 1002 where nobody reigns. */
-  #poll(broker: FakeBroker): void {
-    const node = this.#someNode(broker);
-    if (node === null) return;
-    const set = this.tier.loop(node).state().brokerSets.get(NAME);
-    if (set === undefined) return;
-    const channel = broker.channels.get(node);
-    if (channel !== undefined && broker.role !== 'fenced')
-      this.tier.input(node, { kind: 'broker', heard: { ...refOf(broker.id), what: 'polled', channel } });
-    if (set.master !== null) {
-      broker.learn(set, node);
-      return;
-    }
-    if ([...this.#waiting.values()].some((waiting) => waiting.broker === broker)) return;
-    const name = { cluster: CLUSTER, name: NAME, brokerId: broker.id };
-    const request = { kind: 'electMaster', ...name, designated: false, unsafe: false, by: 'broker' } as const;
-    this.#waiting.set(this.tier.request(node, { type: 'brokerSet', request }), {
-      broker,
-      node,
-      kind: 'elect',
-    });
-  }
-
-  /** 1001: the others are out, whoever has caught up lately is in; one of the two at a time. */
-  #reportSyncStateSet(master: FakeBroker): void {
-    if (master.asked !== null) return;
+  /** Each broker that acts as master has a producer beside it, which sends one message in each step. */
+  #carryMessages(): void {
     const nowMs = this.tier.now.monotonicMs;
-    const caughtUp = this.brokers
-      .filter(({ id }) => id === master.id || nowMs - (master.caughtUpMs.get(id) ?? -Infinity) < 2_500)
-      .map(({ id }) => id);
-    const left = master.syncStateSet.filter((id) => caughtUp.includes(id) || !master.noticesSilence);
-    const inSync = left.length < master.syncStateSet.length ? left : union(left, caughtUp);
-    if (inSync.join() === master.syncStateSet.join()) return;
-    const node = this.#someNode(master);
-    if (node === null) return;
-    master.asked = inSync;
-    const request = {
-      kind: 'alterSyncStateSet',
-      cluster: CLUSTER,
-      name: NAME,
-      masterBrokerId: master.id,
-      masterEpoch: master.masterEpoch,
-      syncStateSet: inSync,
-      syncStateSetEpoch: master.syncStateSetEpoch,
-    } as const;
-    this.#waiting.set(this.tier.request(node, { type: 'brokerSet', request }), {
-      broker: master,
-      node,
-      kind: 'alter',
+    const masters = this.masters().filter(({ state }) => state === 'up');
+    if (!this.isIdle)
+      for (const master of masters) master.send(`${master.masterEpoch}:${this.#steps}`, nowMs);
+    replicate({
+      brokers: this.brokers,
+      kernelTimeoutMs: this.kernelTimeoutMs,
+      passes: (one, other) => !this.#isCut(one.site, other.site) && !this.#isLost(),
     });
-  }
-
-  #answers(): void {
-    for (const [ticket, waiting] of this.#waiting) {
-      const reply: ClientReply | null = this.tier.reply(ticket);
-      if (reply === null && this.tier.runs(waiting.node)) continue;
-      this.#waiting.delete(ticket);
-      const { broker, node, kind } = waiting;
-      // An answer that got lost leaves the master with both sets until it hears of the outcome some other way.
-      const set = this.tier.runs(node) ? this.tier.loop(node).state().brokerSets.get(NAME) : undefined;
-      if (broker.state !== 'up' || set === undefined || !this.#reaches(broker, node)) {
-        if (kind === 'alter') broker.doubted = union(broker.doubted, broker.asked ?? []);
-        broker.asked = null;
-        continue;
-      }
-      if (kind === 'alter') {
-        const isCertain = reply !== null && (reply.ok || reply.refusal.code !== 'timedOut');
-        if (!isCertain) broker.doubted = union(broker.doubted, broker.asked ?? []);
-        broker.asked = null;
-      }
-      if (reply?.ok === true) broker.heed(set);
+    for (const master of masters) master.acknowledge(nowMs);
+    for (const consumer of this.#consumers) {
+      const hasRoutes = !this.#isCut(consumer.site, siteOf(W));
+      if (hasRoutes) consumer.master = masters.find(({ id }) => id === this.set.master) ?? null;
+      const { master, site } = consumer;
+      if (master !== null && masters.includes(master) && !this.#isCut(site, master.site))
+        consumer.pull(master);
     }
   }
 
@@ -469,5 +440,3 @@ export class BrokerTier {
 }
 
 const pairOf = (one: SiteName, other: SiteName): string => [one, other].sort().join();
-const union = (one: readonly number[], other: readonly number[]): number[] =>
-  [...new Set([...one, ...other])].sort((left, right) => left - right);

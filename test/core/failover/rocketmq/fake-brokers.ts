@@ -1,7 +1,7 @@
 /**
- * RocketMQ brokers of one set as the protocol has them, in memory: they heartbeat, poll, apply for mastership, replicate,
- * report their sync state set and acknowledge what all of it holds. Unmodified, they know of no lease: a master that is cut
- * off goes on until it learns of a higher epoch.
+ * One RocketMQ broker in memory: its log, its role, and the rules by which it acknowledges sends. A broker knows of no
+ * lease, so a master that is cut off goes on until it learns of a higher epoch. `fake-replication.ts` connects the
+ * brokers to each other, and `broker-requests.ts` connects them to the nodes.
  */
 
 import type { BrokerAnswer, BrokerAsk } from '../../../../src/core/leader/rocketmq-port.ts';
@@ -9,11 +9,46 @@ import type { NodeName, SiteName } from '../../../../src/core/primitives/identif
 import { LIMITS } from '../../../../src/core/primitives/limits.ts';
 import type { BrokerSet } from '../../../../src/core/state/rocketmq/broker-set-state.ts';
 import { NAME } from './broker-signs.ts';
+import { appendEpoch, type EpochEntry } from './epoch-file.ts';
 
-/** Messages that wait for slaves until they run into their timeout. */
-const WAITING = 30;
+/** The brokers act once in each step. */
+export const STEP_MS = 100;
+/** `slaveTimeout`: a send that has waited this long for slaves fails. */
+const SEND_TIMEOUT_MS = 3_000;
+/** `haMaxTimeSlaveNotCatchup`. */
+const LAG_LIMIT_MS = 2_500;
 /** A master that is there when its successor is elected is told sooner; what it has just then is not looked at. */
 const LIVE_STEPS = 10;
+
+/**
+ * How releases differ. `version` is the ordinal in a registration. `dropsUnasked`: a master stops waiting for a slave
+ * whose connection closes. `keepsStaleEpochs`: a slave truncates its log, but not its epoch file.
+ */
+export const RELEASES = {
+  '5.3.3': { version: 479, stepsDownSafely: true, dropsUnasked: false, keepsStaleEpochs: false },
+  '5.3.4': { version: 481, stepsDownSafely: false, dropsUnasked: false, keepsStaleEpochs: false },
+  '5.5.0': { version: 513, stepsDownSafely: false, dropsUnasked: true, keepsStaleEpochs: true },
+} as const;
+
+/** A replication connection. Each side drops it when it notices the end, which a cut can delay. */
+export type Connection = {
+  readonly master: FakeBroker;
+  readonly slave: FakeBroker;
+  /** The offset that the slave has last reported. */
+  reported: number;
+  /** How long the slave has been behind, how long no packet has passed, and how long no message has. */
+  laggingMs: number;
+  silentMs: number;
+  idleMs: number;
+};
+
+type WaitingSend = { readonly message: string; readonly end: number; readonly sentMs: number };
+
+export const union = (one: readonly number[], other: readonly number[]): number[] =>
+  [...new Set([...one, ...other])].sort((left, right) => left - right);
+
+/** The replication address of the broker with this id. */
+export const haAddressOf = (id: number): string => `10.0.0.${id}:10912`;
 
 type SyncStateSet = Pick<BrokerSet, 'syncStateSet' | 'syncStateSetEpoch'>;
 
@@ -37,8 +72,21 @@ export class FakeBroker {
   masterEpoch = 0;
   /** Whom it follows; itself where it reigns. */
   follows: number | null = null;
-  /** Epochs of its epoch file. */
-  epochs: number[] = [];
+  release: keyof typeof RELEASES = '5.3.4';
+  hasPlugIn = false;
+  /** False: it registers at a stock name server, which gives it the master's replication address at once. */
+  registers = false;
+  /** It uses no answer to a registration, as while it waits for a lost node. */
+  registrationsHang = false;
+  /** Set by a role change, after which a broker registers without waiting for its period. */
+  hasNewRole = false;
+  /** As a slave: the address for its next connection, the time until it tries that, and its current connection. */
+  masterHaAddress: string | null = null;
+  reconnectsInMs = 0;
+  upstream: Connection | null = null;
+  /** The connections of the brokers that copy from it, by their ids. */
+  readonly downstream = new Map<number, Connection>();
+  epochs: EpochEntry[] = [];
   /** Messages, by where they were written. */
   log: string[] = [];
   /** As a master: who has to hold a message before it is acknowledged. */
@@ -49,15 +97,19 @@ export class FakeBroker {
   asked: readonly number[] | null = null;
   /** Members of a change whose outcome it does not know: they have to hold everything as well. */
   doubted: readonly number[] = [];
-  readonly caughtUpMs = new Map<number, number>();
+  /** The sync state set as the nodes last gave it. */
+  #committed: readonly number[] = [];
+  /** With the plug-in: one of these brokers must be a member before it takes writes. Null until a node has said which. */
+  requiredMembers: readonly number[] | null = null;
+  #waiting: WaitingSend[] = [];
   /** False: as a real master that keeps its connections, it never reports a slave that has fallen silent. */
   noticesSilence = true;
   /** As a master: how many messages all of its sync state set hold. */
   confirmed = 0;
   /** How long it has acted as master beside its successor. */
   ghostSteps = 0;
-  /** What it took for acknowledged by all when its slaves and it parted. */
-  readonly acknowledgedAlone: string[] = [];
+  /** The messages that have got SEND_OK since the tier last collected them. */
+  readonly acknowledged: string[] = [];
   readonly #heldIn = new Map<string, number>();
   /** Nodes that hear nothing of it, and cannot reach it. */
   readonly unreachableFrom = new Set<NodeName>();
@@ -74,8 +126,8 @@ export class FakeBroker {
   /** False: its change of role hangs, although it still sends heartbeats and answers probes. */
   takesRoles = true;
   minInSyncReplicas = 0;
-  /** False stands for `allAckInSyncStateSet=false`, with which a master reports all its messages as confirmed. */
-  reportsConfirmed = true;
+  /** `inSyncReplicas` with `allAckInSyncStateSet=false`. Null: a master waits for its whole sync state set. */
+  countedCopies: number | null = null;
   /** `brokerHeartbeatInterval`. */
   heartbeatMs = 1_000;
   /** `syncBrokerMetadataPeriod`. */
@@ -89,7 +141,7 @@ export class FakeBroker {
     this.address = `10.0.0.${id}:10911`;
   }
 
-  /** What 1007 and 1008 come to. */
+  /** Answers a node's request. */
   answer(ask: BrokerAsk): BrokerAnswer | null {
     if (ask.kind === 'awaitCopy') return this.copy;
     if (ask.kind === 'closeMaster') {
@@ -105,11 +157,16 @@ export class FakeBroker {
       return {
         kind: 'answered',
         answerMs: 1,
-        epochs: this.epochs.map((epoch) => ({ epoch, startOffset: 0n, endOffset: 2n ** 63n - 1n })),
+        epochs: this.epochs.map(({ epoch, start }) => ({
+          epoch,
+          startOffset: BigInt(start),
+          endOffset: 2n ** 63n - 1n,
+        })),
         maxOffset: BigInt(this.log.length),
         brokerId: this.role === 'master' ? 0 : this.id,
         brokerName: NAME,
       };
+    if (ask.kind === 'replicateFrom') this.learnAddress(ask.haAddress);
     if (ask.kind !== 'changeRole') return { kind: 'acknowledged' };
     if (!this.takesRoles) return NO_ANSWER;
     this.changeRole(ask.masterBrokerId, ask.masterEpoch, ask);
@@ -119,27 +176,106 @@ export class FakeBroker {
   /** As brokers do: only an epoch above the own one counts. */
   changeRole(master: number | null, masterEpoch: number, told: SyncStateSet): void {
     if (master === null || masterEpoch <= this.masterEpoch || !this.takesRoles) return;
-    if (this.role === 'master' && master !== this.id && this.ghostSteps > LIVE_STEPS)
-      this.#acknowledgeAlone();
-    if (this.role === 'master' && master !== this.id && this.isBusy && this.closedForMs <= 0)
-      this.acknowledgedAlone.push(`${this.masterEpoch}:in flight`);
+    if (this.role === 'master' && master !== this.id) this.#stepDown();
+    // A broker whose master stays the same keeps its connections, and that master's address.
+    if (master !== this.follows || this.role === 'fenced') this.disconnect();
     this.masterEpoch = masterEpoch;
     this.follows = master;
     this.asked = null;
-    this.caughtUpMs.clear();
+    this.hasNewRole = true;
     if (master !== this.id) {
       this.role = 'slave';
+      if (!this.registers) this.learnAddress(haAddressOf(master));
       return;
     }
     this.role = 'master';
     this.confirmed = this.log.length;
-    this.epochs.push(masterEpoch);
+    // A master that gets an epoch for the second time moves the start of that epoch.
+    this.epochs = this.epochs.filter(({ epoch }) => epoch < masterEpoch);
+    appendEpoch(this, { epoch: masterEpoch, start: this.log.length });
     this.#changeSyncStateSet(told);
   }
 
-  /** Newer than 5.3.3: without its slaves it is all of its sync state set, unless somebody is in it who never was there. */
-  #acknowledgeAlone(): void {
-    if (this.syncStateSet.every((id) => id > 0)) this.acknowledgedAlone.push(...this.log.slice(-WAITING));
+  /** Without its slaves, a master newer than 5.3.3 is its whole sync state set, unless that names a broker that never connected. */
+  #stepDown(): void {
+    const waiting = this.#waiting.splice(0);
+    if (this.hasPlugIn || RELEASES[this.release].stepsDownSafely || this.countedCopies !== null) return;
+    if (this.ghostSteps > LIVE_STEPS && !this.syncStateSet.includes(0))
+      this.acknowledged.push(...waiting.map(({ message }) => message));
+    if (this.isBusy && this.closedForMs <= 0) this.acknowledged.push(`${this.masterEpoch}:in flight`);
+  }
+
+  disconnect(): void {
+    this.masterHaAddress = null;
+    this.upstream = null;
+    this.downstream.clear();
+  }
+
+  /** A new address ends the pause before the next attempt to connect, but no open connection. */
+  learnAddress(haAddress: string | null): void {
+    if (haAddress === null || haAddress === this.masterHaAddress) return;
+    this.masterHaAddress = haAddress;
+    this.reconnectsInMs = 0;
+  }
+
+  /** The master notices that the connection of this slave has ended. */
+  loseSlave(id: number): void {
+    this.downstream.delete(id);
+    if (RELEASES[this.release].dropsUnasked && !this.hasPlugIn)
+      this.syncStateSet = this.syncStateSet.filter((member) => member !== id);
+  }
+
+  /** Stores a producer's message, unless the master refuses sends. The conditions are not checked again later. */
+  send(message: string, nowMs: number): void {
+    if (this.closedForMs > 0 || this.syncStateSet.length < this.minInSyncReplicas) return;
+    const required = this.hasPlugIn ? this.requiredMembers : [];
+    if (required === null || (required.length > 0 && !required.some((id) => this.syncStateSet.includes(id))))
+      return;
+    this.log.push(message);
+    this.#waiting.push({ message, end: this.log.length, sentMs: nowMs });
+  }
+
+  /** Answers the waiting sends that enough slaves have copied, by the sync state set as it is now. */
+  acknowledge(nowMs: number): void {
+    const copied = this.#copiedOffset();
+    this.confirmed = Math.max(this.confirmed, copied);
+    const waiting = this.#waiting.filter(({ sentMs }) => nowMs - sentMs < SEND_TIMEOUT_MS);
+    for (const { message, end } of waiting) if (end <= copied) this.acknowledged.push(message);
+    this.#waiting = waiting.filter(({ end }) => end > copied);
+  }
+
+  #copiedOffset(): number {
+    const offsetOf = (id: number): number =>
+      id === this.id ? this.log.length : (this.downstream.get(id)?.reported ?? 0);
+    if (this.countedCopies === null)
+      return Math.min(
+        ...[this.id, ...this.syncStateSet, ...(this.asked ?? []), ...this.doubted].map(offsetOf),
+      );
+    const offsets = [this.id, ...this.downstream.keys()].map(offsetOf).sort((one, other) => other - one);
+    return offsets[this.countedCopies - 1] ?? 0;
+  }
+
+  /** The offset up to which consumers can read. With counted copies, that includes messages that no slave has. */
+  get confirmOffset(): number {
+    return this.role === 'master' && this.countedCopies === null ? this.confirmed : this.log.length;
+  }
+
+  /** The sync state set to propose, or null. A proposal either drops members or adds some. */
+  wantedSyncStateSet(): number[] | null {
+    const staying = this.syncStateSet.filter((id) => {
+      const connection = this.downstream.get(id);
+      if (connection === undefined) return id === this.id;
+      return !this.noticesSilence || connection.laggingMs < LAG_LIMIT_MS;
+    });
+    const caughtUp = [...this.downstream.values()]
+      .filter(({ reported, silentMs }) => silentMs === 0 && reported >= this.confirmOffset)
+      .map(({ slave }) => slave.id);
+    const wanted = staying.length < this.syncStateSet.length ? staying : union(staying, caughtUp);
+    // The plug-in withdraws a proposal with an unknown outcome by proposing the unchanged set.
+    const withdraws = this.hasPlugIn && this.doubted.length > 0;
+    if (wanted.join() !== this.#committed.join() || withdraws) return wanted;
+    this.syncStateSet = wanted;
+    return null;
   }
 
   /** What its controller told it of the set. */
@@ -153,12 +289,13 @@ export class FakeBroker {
     if (syncStateSetEpoch <= this.syncStateSetEpoch) return;
     this.syncStateSetEpoch = syncStateSetEpoch;
     this.syncStateSet = [...syncStateSet];
+    this.#committed = syncStateSet;
     this.doubted = [];
   }
 
   /**
-   * What 1004 comes to at a listener. Where an old master may not know of its successor, and none of these brokers ever
-   * registers, the first answer on a connection holds it, and says nothing to others.
+   * What 1004 comes to at a listener. Where an old master may not know of its successor,
+   * the first answer on a connection holds it, and says nothing to others.
    */
   learn(set: BrokerSet, node: NodeName): void {
     const connection = `${node} ${this.channels.get(node)}`;
@@ -178,14 +315,8 @@ export class FakeBroker {
     this.masterEpoch = 0;
     this.syncStateSetEpoch = 0;
     this.doubted = [];
-  }
-
-  /** Follows the master's log: what it has beyond the common part is cut off, then it takes some of what it lacks. */
-  replicate(master: FakeBroker, most: number): void {
-    let common = 0;
-    while (common < this.log.length && common < master.log.length && this.log[common] === master.log[common])
-      common += 1;
-    this.log = master.log.slice(0, Math.min(master.log.length, common + most));
-    this.epochs = [...master.epochs];
+    this.requiredMembers = null;
+    this.#waiting = [];
+    this.disconnect();
   }
 }

@@ -2,6 +2,7 @@
  * Tests that every outage of a broker set raises a critical alert, and that no such alert is raised without an outage.
  * `AlertJudge` checks both after every step of the simulation.
  */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { seededRandom } from '../../../../src/core/primitives/seeded-random.ts';
@@ -10,6 +11,7 @@ import { registration } from '../../state/broker-set-fixture.ts';
 import { AlertJudge } from './alert-judge.ts';
 import { NAME } from './broker-signs.ts';
 import { BrokerTier, IDC_A, IDC_B, NODES } from './broker-tier.ts';
+import { blockOnShortage } from './set-ups.ts';
 
 const LIVES = Number(process.env['SET_LIVES'] ?? 8);
 const FAULTS_PER_LIFE = 5;
@@ -18,11 +20,6 @@ function judgedWorld(seed = 1, noticesSilence = false): BrokerTier {
   const world = new BrokerTier([IDC_A, IDC_A, IDC_B], seed).with({ noticesSilence }).upgraded().begin();
   world.alertJudge = new AlertJudge();
   return world;
-}
-
-function blockOnShortage(world: BrokerTier): void {
-  const settings = { policy: null, onShortage: 'block', detectionMs: null } as const;
-  world.commit({ type: 'brokerSet.setPolicy', name: NAME, ...settings, by: 'eve', wallMs: 1 });
 }
 
 function repair(world: BrokerTier): void {
@@ -77,7 +74,7 @@ test('an outage that another alert explains gets no second one, and that alert c
 
 test('a master that waits for a fixed number of copies is an alert only while its slave is missing', () => {
   const world = new BrokerTier([IDC_A, IDC_B], 1).with({ noticesSilence: false }).upgraded().begin();
-  for (const broker of world.brokers) broker.reportsConfirmed = false;
+  for (const broker of world.brokers) broker.countedCopies = 2;
   world.commit({ type: 'brokerSet.noteWrites', name: NAME, fixedCopies: 2 });
   world.alertJudge = new AlertJudge();
   world.run(30_000);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { NAME } from './broker-signs.ts';
 import { BrokerTier, IDC_A, IDC_B } from './broker-tier.ts';
+import { BEFORE_5_4, blockOnShortage, PLUG_IN, runningSet, STOCK } from './set-ups.ts';
 
 const worldOf = (seed = 1): BrokerTier =>
   new BrokerTier([IDC_A, IDC_A, IDC_B], seed).with({ noticesSilence: false }).upgraded().begin();
@@ -62,8 +62,7 @@ test('a master that no slave follows keeps them all as its successors', () => {
 
 test('a set that blocks on shortage keeps its remote member, and an alert says why messages wait', () => {
   const world = worldOf();
-  const settings = { policy: null, onShortage: 'block', detectionMs: null } as const;
-  world.commit({ type: 'brokerSet.setPolicy', name: NAME, ...settings, by: 'eve', wallMs: 1 });
+  blockOnShortage(world);
   world.broker(3).state = 'silent';
   world.run(15_000);
   assert.deepEqual(world.set.syncStateSet, [1, 2, 3]);
@@ -106,4 +105,37 @@ test('a new leader keeps that alert while the master waits, and clears it soon a
   assert.ok(isRaised());
   for (const id of [2, 3]) world.broker(id).state = 'up';
   world.until(() => !isRaised(), 'cleared', 8_000);
+});
+
+test('the last slave is dropped only if the master waits for consent, and then takes writes', () => {
+  const cases = [
+    { traits: PLUG_IN, blocks: false, members: [1] },
+    { traits: BEFORE_5_4, blocks: false, members: [1] },
+    { traits: PLUG_IN, blocks: true, members: [1, 2] },
+    { traits: BEFORE_5_4, blocks: true, members: [1, 2] },
+    { traits: { ...PLUG_IN, minInSyncReplicas: 2 }, blocks: false, members: [1, 2] },
+    { traits: { ...BEFORE_5_4, countedCopies: 2 }, blocks: false, members: [1, 2] },
+    { traits: { ...STOCK, minInSyncReplicas: 1 }, blocks: false, members: [1, 2] },
+  ];
+  for (const { traits, blocks, members } of cases) {
+    const world = runningSet({ ...traits, noticesSilence: false }, [IDC_A, IDC_B]);
+    if (blocks) blockOnShortage(world);
+    world.broker(2).state = 'silent';
+    world.run(7_000);
+    assert.deepEqual(world.set.syncStateSet, members, JSON.stringify({ traits, blocks }));
+    if (members.length === 1) acknowledgesWithin(world, 200);
+    else assert.notEqual(world.alertOf('shortage'), undefined);
+  }
+});
+
+test('a master that could not record its epoch is freed from a silent slave too', () => {
+  const world = runningSet(STOCK);
+  world.isIdle = true;
+  world.moveTo(3);
+  world.run(6_000);
+  world.moveTo(1);
+  assert.equal(world.currentMaster.epochs.at(-1)?.epoch, world.set.masterEpoch - 1);
+  world.isIdle = false;
+  world.broker(2).state = 'silent';
+  acknowledgesWithin(world, 7_000);
 });

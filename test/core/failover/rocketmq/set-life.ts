@@ -1,0 +1,119 @@
+/**
+ * One life of a simulated broker set, under faults drawn from a seed. Brokers die, hang and restart, links and IDCs are
+ * cut, leaders crash, producers pause, and operators move the master. Then everything is repaired, and the set has to
+ * become whole and take writes.
+ */
+import assert from 'node:assert/strict';
+import { seededRandom } from '../../../../src/core/primitives/seeded-random.ts';
+import { CLUSTER, NAME } from './broker-signs.ts';
+import { type BrokerTier, IDC_A, IDC_B, NODES } from './broker-tier.ts';
+
+const FAULTS_MS = 40_000;
+/** Many cuts outlast the short timeout, and none outlasts the long one. */
+const KERNEL_TIMEOUTS_MS = [3_000, 6_000, 900_000];
+
+type Picker = <Value>(from: readonly Value[]) => Value;
+export type Fault = (world: BrokerTier, pick: Picker) => unknown;
+
+const masterOf = (world: BrokerTier) => world.broker(world.set.master ?? 1);
+
+/** An operator asks for a move, and does not wait for the answer. */
+const move: Fault = ({ tier, brokers }, pick) => {
+  const node = tier.leader();
+  if (node === null) return;
+  const name = { cluster: CLUSTER, name: NAME, brokerId: pick(brokers).id };
+  const request = { kind: 'electMaster', ...name, designated: true, unsafe: false, by: 'eve' } as const;
+  tier.request(node, { type: 'brokerSet', request });
+};
+
+const crashLeader: Fault = (world, pick) => {
+  const node = world.tier.leader();
+  if (node === null) return;
+  world.tier.crash(node);
+  world.run(pick([100, 1_000, 3_000]));
+  world.tier.start(node);
+};
+
+const restartMasterAtOnce: Fault = (world) => {
+  const master = masterOf(world);
+  world.kill(master.id);
+  master.restart();
+};
+
+/** The producers return just when the master of an epoch without messages is cut off. */
+const cutAfterIdleMove: Fault = (world, pick) => {
+  world.isIdle = true;
+  move(world, pick);
+  world.run(pick([2_000, 7_000]));
+  world.cutSite(masterOf(world).site);
+  world.isIdle = false;
+};
+
+function repair(world: BrokerTier): void {
+  world.heal();
+  for (const broker of world.brokers) {
+    if (broker.state === 'down') broker.restart();
+    broker.state = 'up';
+  }
+}
+
+function freeze(world: BrokerTier, id: number): void {
+  if (world.broker(id).state === 'up') world.broker(id).state = 'silent';
+}
+
+const FAULTS: readonly Fault[] = [
+  (world, pick) => world.kill(pick(world.brokers).id),
+  (world) => world.kill(masterOf(world).id),
+  (world, pick) => freeze(world, pick(world.brokers).id),
+  (world) => freeze(world, masterOf(world).id),
+  (world, pick) => world.cutSite(pick([IDC_A, IDC_B])),
+  (world) => world.cutLink(),
+  (world, pick) => pick(world.brokers).unreachableFrom.add(pick(NODES)),
+  (world, pick) => world.hangUp(pick(world.brokers).id, [pick(NODES)]),
+  (world, pick) => Object.assign(pick(world.brokers), { upstream: null }),
+  ({ tier }, pick) => tier.input(tier.leader() ?? pick(NODES), { kind: 'handOver' }),
+  (world) => Object.assign(world, { loss: 0.2 }),
+  (world) => Object.assign(world, { isIdle: !world.isIdle }),
+  crashLeader,
+  restartMasterAtOnce,
+  cutAfterIdleMove,
+  move,
+  move,
+];
+
+/** The share of the actions that repair everything. Without many repairs, a set spends its life without a master. */
+const REPAIR_SHARE = 0.25;
+
+/** Returns how many brokers an operator had to start with an empty log. */
+export function live(world: BrokerTier, seed: number, moreFaults: readonly Fault[] = []): number {
+  const random = seededRandom(seed);
+  const pick: Picker = (from) => from[random.integer(0, from.length)] ?? assert.fail();
+  world.kernelTimeoutMs = pick(KERNEL_TIMEOUTS_MS);
+  const endMs = world.tier.now.monotonicMs + FAULTS_MS;
+  while (world.tier.now.monotonicMs < endMs) {
+    if (random.next() < REPAIR_SHARE) repair(world);
+    else pick([...FAULTS, ...moreFaults])(world, pick);
+    world.run(random.integer(50, 6_000));
+  }
+  return comeToRest(world);
+}
+
+function comeToRest(world: BrokerTier): number {
+  repair(world);
+  world.isIdle = false;
+  const emptied = new Set<number>();
+  const isAtRest = (): boolean => {
+    for (const { id, fork } of world.set.brokers.values()) {
+      if (fork?.verdict !== 'diverged' || emptied.has(id)) continue;
+      emptied.add(id);
+      world.restartEmpty(id);
+    }
+    if (world.tier.leader() === null || !world.isWhole()) return false;
+    return world.acknowledged.has(world.currentMaster.log.at(-1) ?? '');
+  };
+  // The consumers need a step to find the master.
+  world.run(200);
+  world.until(isAtRest, 'at rest', 90_000);
+  assert.equal(world.masters().length, 1);
+  return emptied.size;
+}
