@@ -1,10 +1,6 @@
 /** What an election may cost: the acknowledged messages that it can lose, and the place where it forks the log. */
 
-import {
-  formerMasterEpoch,
-  stepsDownSafely,
-  waitsForConsent,
-} from '../../state/rocketmq/broker-set-queries.ts';
+import { formerMasterEpoch, stepsDownSafely } from '../../state/rocketmq/broker-set-queries.ts';
 import {
   type Broker,
   type BrokerSet,
@@ -12,6 +8,7 @@ import {
   PLUG_IN_LEVEL,
 } from '../../state/rocketmq/broker-set-state.ts';
 import type { ElectionFork } from '../../state/rocketmq/forks.ts';
+import { waitsForConsent } from '../../state/rocketmq/predictions.ts';
 import type { Choice, ReadBroker } from './choose-master.ts';
 import type { Search, SetContext, SetRun } from './set-context.ts';
 

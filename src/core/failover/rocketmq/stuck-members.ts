@@ -10,12 +10,9 @@
 
 import type { Instant } from '../../primitives/instant.ts';
 import { minInSyncReplicasOf, writeRefusalOf } from '../../state/rocketmq/acknowledgements.ts';
-import {
-  losesLastRemoteMember,
-  masterBrokerOf,
-  waitsForConsent,
-} from '../../state/rocketmq/broker-set-queries.ts';
+import { losesLastRemoteMember, masterBrokerOf } from '../../state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
+import { waitsForConsent } from '../../state/rocketmq/predictions.ts';
 import { masterHeartbeatOf } from './confirmed-offset.ts';
 import { renew } from './records.ts';
 import type { SetContext, SetRun } from './set-context.ts';

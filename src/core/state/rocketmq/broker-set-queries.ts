@@ -186,17 +186,3 @@ export const dropsSlavesUnasked = (
   { registrations }: Pick<MetadataState, 'registrations'>,
   { address, hasPlugIn }: Broker,
 ): boolean => !hasPlugIn && (registrations.get(address)?.version ?? 0) >= FIRST_RELEASE_THAT_DROPS_SLAVES;
-
-/**
- * Whether this broker, as a master, is known to wait for each member of its sync state set until the nodes have
- * committed that member's removal. The release of a broker that is not registered is unknown.
- */
-export const waitsForConsent = (
-  state: Pick<MetadataState, 'registrations'>,
-  set: BrokerSet,
-  broker: Broker,
-): boolean =>
-  broker.hasPlugIn === true ||
-  (set.fixedCopies === undefined &&
-    state.registrations.has(broker.address) &&
-    !dropsSlavesUnasked(state, broker));

@@ -74,6 +74,7 @@ export const brokerSettingsSchema = z.strictObject({
   /** The broker's `channelExpiredTimeout`: how long it keeps a consumer that sends no heartbeats. */
   channelExpiredMs: countSchema,
 });
+
 /** The point from which a slave's log may differ from its master's; see `forks.ts`. */
 const forkSchema = z.strictObject({
   /** The epoch whose election forked the logs. */

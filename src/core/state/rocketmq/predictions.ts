@@ -98,6 +98,20 @@ export function lossRisksOf(
   return risks;
 }
 
+/**
+ * Whether this broker, as a master, is known to wait for each member of its sync state set until the nodes have
+ * committed that member's removal. The release of a broker that is not registered is unknown.
+ */
+export const waitsForConsent = (
+  state: Pick<MetadataState, 'registrations'>,
+  set: BrokerSet,
+  broker: Broker,
+): boolean =>
+  broker.hasPlugIn === true ||
+  (fixedCopiesOf(set, broker) === null &&
+    state.registrations.has(broker.address) &&
+    !dropsSlavesUnasked(state, broker));
+
 export const brokersAtRisk = (
   state: Pick<MetadataState, 'registrations'>,
   set: BrokerSet,
