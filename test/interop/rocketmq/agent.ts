@@ -48,6 +48,8 @@ export type Membership = {
   readonly style: 'together' | 'orderly' | 'pop';
   /** `circle` is RocketMQ's AVG_BY_CIRCLE. */
   readonly allocation: 'stock' | 'circle' | 'library';
+  /** `default` keeps RocketMQ's periods for routes and heartbeats, whatever the agent's properties say. */
+  readonly periods?: 'agent' | 'default' | undefined;
 };
 
 type Waiting = { done(value: unknown): void; fail(error: Error): void };
@@ -178,8 +180,11 @@ export class Agent {
   }
 
   /** Starts a member of a consumer group, and returns its client id. */
-  async join(name: string, { group, topic, style, allocation }: Membership): Promise<string> {
-    return z.string().parse(await this.ask('join', name, group, topic, style, allocation));
+  async join(
+    name: string,
+    { group, topic, style, allocation, periods = 'agent' }: Membership,
+  ): Promise<string> {
+    return z.string().parse(await this.ask('join', name, group, topic, style, allocation, periods));
   }
 
   sentBy(name: string): readonly Sent[] {

@@ -4,6 +4,7 @@
  * A broker that has contacted no node within its own timeout is removed unless it answers a probe.
  */
 
+import { aboutIdc } from '../../alerts/subject.ts';
 import type { Context } from '../../leader/context.ts';
 import type { Requester } from '../../leader/effects.ts';
 import type { ClientReply } from '../../leader/requests.ts';
@@ -24,6 +25,11 @@ import { HEARTBEAT_TIMEOUT_MS, type SetContext } from './set-context.ts';
 const AGAIN_MS = { first: 1_000, longest: 30_000 } as const;
 /** A removal that is not seen applied within this time is proposed again. */
 const WAIT_LIMIT_MS = 2_000;
+/**
+ * The detection time for a broker in a lost IDC. While it is in the routes, it delays each heartbeat and each rebalance of
+ * the surviving consumers by a timeout.
+ */
+const SILENCE_IN_LOST_IDC_MS = 3_000;
 
 type Watch = { round: BrokerRound | null; failed: number; nextMs: number };
 
@@ -68,6 +74,9 @@ export class RegistrationExpiry {
   #silenceMs(registration: Registration): number {
     const heartbeat = this.#sets.evidenceStore.of(registration)?.heartbeat ?? null;
     if (heartbeat === null) return registration.timeoutMs;
+    const { site } = registration;
+    if (site !== null && this.#sets.context.alerts.find('idcLost', aboutIdc(site)) !== null)
+      return Math.min(registration.timeoutMs, SILENCE_IN_LOST_IDC_MS);
     return Math.min(registration.timeoutMs, Math.max(heartbeat.timeoutMs, HEARTBEAT_TIMEOUT_MS));
   }
 

@@ -4,6 +4,7 @@
  * `m CLIENT-ID` for each member. The answer has two lines of comma-separated numbers: for each queue the
  * position of its member or -1, then the positions of the paused members.
  */
+import { idcLossesIn } from '../../../core/alerts/idc-losses.ts';
 import { clusterName, consumerGroupName, groupName } from '../../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../../core/primitives/limits.ts';
 import {
@@ -12,6 +13,7 @@ import {
   queueKey,
   type RocketmqMember,
   type RocketmqQueue,
+  survivingMembers,
 } from '../../../core/routing/library-assignment.ts';
 import { findConsumerGroup } from '../../../core/state/queries.ts';
 import { idcOfSet } from '../../../core/state/rocketmq/broker-set-queries.ts';
@@ -25,6 +27,8 @@ import { requesterSite, textIn } from '../names.ts';
 
 /** The largest request body. It has room for the maximum numbers of queues and members, with long names. */
 const MOST_BODY_BYTES = 1024 * 1024;
+/** Older nodes give queues to the members in a lost IDC. Members that got both kinds of answer could leave a queue unread. */
+const TAKEOVER_LEVEL = 10;
 
 type Question = { readonly queues: readonly RocketmqQueue[]; readonly clientIds: readonly string[] };
 
@@ -65,7 +69,9 @@ function assign({ listener, request }: Call): Answer {
   );
   const isPaused = members.map((member) => declared.some((group) => isPausedMember(group, member)));
   const active = members.filter((_, position) => !isPaused[position]);
-  const assignment = assignByIdc(queues, active, (set) => idcOfSet(state, set));
+  const alerts = state.featureLevel < TAKEOVER_LEVEL ? [] : listener.nodeApi.alerts();
+  const readers = survivingMembers(active, idcLossesIn(alerts, listener.clock.now().wallMs));
+  const assignment = assignByIdc(queues, readers, (set) => idcOfSet(state, set));
   const owners = new Map(
     clientIds.flatMap((id, position) =>
       (assignment.get(id) ?? []).map((queue) => [queueKey(queue), position] as const),

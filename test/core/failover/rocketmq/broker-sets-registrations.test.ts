@@ -14,7 +14,8 @@ import {
   registration,
   version,
 } from '../../state/broker-set-fixture.ts';
-import { NODES } from './broker-tier.ts';
+import { BrokerTier, IDC_A, IDC_B, NODES, W } from './broker-tier.ts';
+import { registerAsNewest } from './recorded-brokers.ts';
 
 type Naming = {
   readonly tier: LoopHarness;
@@ -152,4 +153,18 @@ test('topics that are left out and a wiped write permission are alerts for as lo
     null,
   ]);
   assert.deepEqual(alertsAfter({ type: 'registration.remove', name, address: addressOf(1) }), [null, null]);
+});
+
+test('a slave in a lost IDC leaves the routes without the usual 10 s of silence', () => {
+  const world = new BrokerTier([IDC_A, IDC_A, IDC_B]).upgraded().begin();
+  registerAsNewest(world);
+  world.run(3_000);
+  const { address } = world.broker(3);
+  assert.ok(world.state.registrations.has(address));
+  world.cutSite(IDC_B);
+  world.until(
+    () => !world.tier.loop(W).state().registrations.has(address),
+    'the slave has left the routes',
+    8_000,
+  );
 });

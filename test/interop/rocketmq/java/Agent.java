@@ -61,10 +61,10 @@ public final class Agent {
       case "delayed":
         return Load.sendSome(nameServers, of[0], of[1], Integer.parseInt(of[2]), 1, Integer.parseInt(of[3]));
       case "consume":
-        RECEIVERS.put(of[0], new Receiver(nameServers, of[0], "gets-" + of[0], of[1], of[2], "stock"));
+        RECEIVERS.put(of[0], new Receiver(nameServers, of[0], "gets-" + of[0], of[1], of[2], "stock", "agent"));
         return "null";
       case "join":
-        RECEIVERS.put(of[0], new Receiver(nameServers, of[0], of[1], of[2], of[3], of[4]));
+        RECEIVERS.put(of[0], new Receiver(nameServers, of[0], of[1], of[2], of[3], of[4], of[5]));
         return Say.text(RECEIVERS.get(of[0]).clientId());
       case "close":
         RECEIVERS.remove(of[0]).close();

@@ -15,11 +15,11 @@ import pollux.rocketmq.NearAllocation;
 final class Receiver {
   private final DefaultMQPushConsumer consumer;
 
-  Receiver(String nameServers, String name, String group, String topic, String style, String allocation)
+  Receiver(String nameServers, String name, String group, String topic, String style, String allocation, String periods)
       throws Exception {
     consumer = new DefaultMQPushConsumer(group, Account.hook(), new AllocateMessageQueueAveragely());
     consumer.setNamesrvAddr(nameServers);
-    Periods.applyTo(consumer);
+    if (!periods.equals("default")) Periods.applyTo(consumer);
     consumer.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);
     consumer.subscribe(topic, "*");
     if (style.equals("pop")) consumer.setClientRebalance(false);

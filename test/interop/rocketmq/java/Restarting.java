@@ -14,6 +14,7 @@ import pollux.rocketmq.NearAllocation;
 final class Restarting {
   private static final long POLL_MS = 100;
   private static final long STOP_MS = 10_000;
+  private static final int HOUR_MS = 3_600_000;
   private static final Map<String, AutoCloseable> RUNNING = new ConcurrentHashMap<>();
 
   private Restarting() {}
@@ -73,8 +74,8 @@ final class Restarting {
   }
 
   /**
-   * Applies the steps to a consumer in the given order. Each step is "install", "broadcast", or an instance name to
-   * set.
+   * Applies the steps to a consumer in the given order. Each step is "install", "broadcast", "rare-timers", or an
+   * instance name to set.
    */
   private static void configure(ClientConfig consumer, String[] steps, Runnable install) throws Exception {
     // Send heartbeats often. If a consumer's first heartbeat collides with the periodic one of its client instance, the
@@ -82,7 +83,11 @@ final class Restarting {
     consumer.setHeartbeatBrokerInterval(1_000);
     for (String step : steps) {
       if (step.equals("install")) install.run();
-      else if (step.equals("broadcast")) {
+      else if (step.equals("rare-timers")) {
+        consumer.setHeartbeatBrokerInterval(HOUR_MS);
+        consumer.setPollNameServerInterval(HOUR_MS);
+        consumer.setMqClientApiTimeout(HOUR_MS);
+      } else if (step.equals("broadcast")) {
         // This uses reflection, because RocketMQ 4 has the enum `MessageModel` in another package.
         Class<?> model = consumer.getClass().getMethod("getMessageModel").getReturnType();
         Method set = consumer.getClass().getMethod("setMessageModel", model);

@@ -8,6 +8,7 @@ const SEND_INTERVAL_MS = 100;
 export type GroupPlan = {
   readonly name: string;
   readonly style?: Membership['style'];
+  readonly periods?: Membership['periods'];
   readonly members: readonly (readonly [Idc, Membership['allocation']])[];
 };
 
@@ -60,10 +61,16 @@ export class Fleet {
   }
 
   async startConsumers(idc: Idc): Promise<void> {
-    for (const { name: group, style = 'together', members } of this.groups)
+    for (const { name: group, style = 'together', periods, members } of this.groups)
       for (const [, allocation] of members.filter(([at]) => at === idc)) {
         const name = `${group}-${this.#members.length}-${idc}`;
-        const clientId = await this.#agents[idc].join(name, { group, topic: this.topic, style, allocation });
+        const clientId = await this.#agents[idc].join(name, {
+          group,
+          topic: this.topic,
+          style,
+          allocation,
+          periods,
+        });
         const member = { name, group, idc, allocation, clientId };
         this.#members.push(member);
         this.#running.add(member);

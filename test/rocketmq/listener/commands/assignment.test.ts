@@ -1,9 +1,11 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
+import { RECENT_LOSS_MS } from '../../../../src/core/alerts/idc-losses.ts';
 import { consumerGroupName } from '../../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../../src/core/primitives/limits.ts';
 import { GOVERNANCE_LEVEL } from '../../../../src/core/state/state-parts.ts';
 import { REQUEST, RESPONSE } from '../../../../src/rocketmq/wire/codes.ts';
+import { idcLostAlert } from '../../../core/alerts/idc-lost.ts';
 import {
   AUTHOR,
   BROKER_B,
@@ -70,6 +72,29 @@ describe('29001, the queues of each member', () => {
       assert.deepEqual(await assigned([IN_A, IN_B], 'other'), ['0,0,1,1', '']);
       must(node.apply({ type: 'consumerGroup.resume', ...GROUP, ...AUTHOR, scope }));
     }
+  });
+
+  it('gives the queues of members in a lost IDC to the others, while brokers may list dead members', async (t) => {
+    const { node, assigned } = await opened(t, 10);
+    node.alertRows = [idcLostAlert(IDC_A, Date.now())];
+    assert.deepEqual(await assigned([IN_A, IN_B]), ['1,1,1,1', '']);
+    node.alertRows = [idcLostAlert(IDC_A, Date.now() - RECENT_LOSS_MS - 1_000)];
+    assert.deepEqual(await assigned([IN_A, IN_B]), ['0,0,1,1', '']);
+  });
+
+  it('leaves the queues with members in a lost IDC if no other member may read', async (t) => {
+    const { node, assigned } = await opened(t, 10);
+    node.alertRows = [idcLostAlert(IDC_A, Date.now())];
+    assert.deepEqual(await assigned([IN_A]), ['0,0,0,0', '']);
+    const scope = { kind: 'idc', idc: IDC_B } as const;
+    must(node.apply({ type: 'consumerGroup.pause', ...GROUP, ...AUTHOR, scope, reason: '' }));
+    assert.deepEqual(await assigned([IN_A, IN_B]), ['0,0,0,0', '1']);
+  });
+
+  it('ignores a lost IDC while nodes of 0.4.0 may answer other members', async (t) => {
+    const { node, assigned } = await opened(t, 9);
+    node.alertRows = [idcLostAlert(IDC_A, Date.now())];
+    assert.deepEqual(await assigned([IN_A, IN_B]), ['0,0,1,1', '']);
   });
 
   it('refuses a body that is malformed or beyond the limits', async (t) => {

@@ -7,6 +7,7 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.ScheduledExecutorService;
+import java.util.concurrent.ThreadFactory;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.logging.Logger;
@@ -30,6 +31,8 @@ final class Assignments {
   private static final long LONGEST_WAIT_MS = 500;
   /** A master's move or a pause reaches all members within this time, or within their poll for routes if that is shorter. */
   private static final long LONGEST_REFRESH_MS = 5_000;
+  /** The client turns to another node after a failure, so a lost node need not cost a whole period. */
+  private static final int ATTEMPTS_PER_REFRESH = 2;
   /** A topic that the client has not rebalanced for this long is no longer subscribed. */
   private static final long FORGET_AFTER_NANOS = TimeUnit.MINUTES.toNanos(10);
   /** Uses java.util.logging, because RocketMQ's own logger is in another package in each major release. */
@@ -46,6 +49,7 @@ final class Assignments {
   private final String group;
   private final Map<String, Topic> topics = new ConcurrentHashMap<>();
   private final ScheduledExecutorService thread;
+  private final BrokerWatch brokers;
   /** While this is set, the rebalance thread does not wait for the tier at all. */
   private volatile boolean isTierSlow;
   private String problem;
@@ -54,11 +58,13 @@ final class Assignments {
   Assignments(ClientConfig consumer, String group) {
     this.client = MQClientManager.getInstance().getOrCreateMQClientInstance(consumer);
     this.group = group;
-    thread = Executors.newSingleThreadScheduledExecutor(work -> {
+    ThreadFactory daemons = work -> {
       Thread daemon = new Thread(work, "pollux-allocation-" + group);
       daemon.setDaemon(true);
       return daemon;
-    });
+    };
+    thread = Executors.newSingleThreadScheduledExecutor(daemons);
+    brokers = new BrokerWatch(client, group, daemons);
     long periodMs = Math.min(LONGEST_REFRESH_MS, consumer.getPollNameServerInterval());
     thread.scheduleWithFixedDelay(this::refreshAll, periodMs, periodMs, TimeUnit.MILLISECONDS);
   }
@@ -67,6 +73,7 @@ final class Assignments {
   Assignment newest(String name, Question question) {
     Topic topic = topics.computeIfAbsent(name, unused -> new Topic());
     topic.askedNanos = System.nanoTime();
+    brokers.note(name);
     boolean isNew = !question.equals(topic.question);
     topic.question = question;
     if (isNew && !isTierSlow) awaitAnswer(topic);
@@ -90,8 +97,20 @@ final class Assignments {
       return;
     }
     topics.values().removeIf(topic -> System.nanoTime() - topic.askedNanos > FORGET_AFTER_NANOS);
-    for (Topic topic : topics.values()) {
-      if (!refresh(topic)) return;
+    for (int attempt = 0; attempt < ATTEMPTS_PER_REFRESH; attempt += 1) {
+      // Routes come first, so that the rebalance for a new assignment does not ask a lost master.
+      if (refreshRoutes() && topics.values().stream().allMatch(this::refresh)) return;
+    }
+  }
+
+  /** Returns false if the tier did not answer. */
+  private boolean refreshRoutes() {
+    try {
+      brokers.refresh(topics.keySet());
+      return true;
+    } catch (RuntimeException failure) {
+      noteFailure(failure.getCause() == null ? failure : failure.getCause());
+      return false;
     }
   }
 
@@ -113,10 +132,14 @@ final class Assignments {
       if (!isSame) client.rebalanceImmediately();
       return true;
     } catch (Exception failure) {
-      isTierSlow = true;
-      report("cannot ask the tier, and keeps its last assignment: " + failure.getClass().getSimpleName());
+      noteFailure(failure);
       return false;
     }
+  }
+
+  private void noteFailure(Throwable failure) {
+    isTierSlow = true;
+    report("cannot ask the tier, and keeps its last assignment: " + failure.getClass().getSimpleName());
   }
 
   /** Returns null if the name server does not assign these queues. All members then get that same answer. */

@@ -10,12 +10,10 @@ import java.util.function.Supplier;
 import org.apache.rocketmq.client.ClientConfig;
 import org.apache.rocketmq.client.consumer.store.LocalFileOffsetStore;
 import org.apache.rocketmq.client.consumer.store.OffsetStore;
-import org.apache.rocketmq.client.consumer.store.RemoteBrokerOffsetStore;
-import org.apache.rocketmq.client.impl.MQClientManager;
 import org.apache.rocketmq.client.impl.factory.MQClientInstance;
 
 /**
- * Delegates to one of RocketMQ's own offset stores, which is chosen when the consumer starts.
+ * Delegates to an offset store that is chosen when the consumer starts.
  *
  * <p>A broadcasting consumer keeps its offsets in a folder named after its client id, and would not find them again
  * after the library has added its mark to the instance name. An application may set the message model after {@code
@@ -48,11 +46,6 @@ final class DeferredOffsetStore implements InvocationHandler {
     } catch (InvocationTargetException failure) {
       throw failure.getCause();
     }
-  }
-
-  /** The store that the client would make for a clustering consumer. */
-  static OffsetStore atBrokers(ClientConfig consumer, String group) {
-    return new RemoteBrokerOffsetStore(MQClientManager.getInstance().getOrCreateMQClientInstance(consumer), group);
   }
 
   /** The store that the client would make for a broadcasting consumer whose instance name lacks the library's mark. */

@@ -11,6 +11,10 @@ import org.apache.rocketmq.client.consumer.AllocateMessageQueueStrategy;
 import org.apache.rocketmq.client.consumer.DefaultLitePullConsumer;
 import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
 import org.apache.rocketmq.client.consumer.store.OffsetStore;
+import org.apache.rocketmq.client.consumer.store.RemoteBrokerOffsetStore;
+import org.apache.rocketmq.client.impl.MQClientManager;
+import org.apache.rocketmq.client.impl.factory.MQClientInstance;
+import org.apache.rocketmq.common.consumer.ConsumeFromWhere;
 import org.apache.rocketmq.common.message.MessageQueue;
 
 /**
@@ -35,6 +39,8 @@ public final class NearAllocation implements AllocateMessageQueueStrategy {
   private final String unmarkedName;
   private final String markedName;
   private Assignments assignments;
+  /** Null if the consumer has another offset store. */
+  private volatile TakeoverOffsetStore takeoverStore;
 
   private NearAllocation(ClientConfig consumer, AllocateMessageQueueStrategy former, String idc) {
     if (!IDC.matcher(Objects.requireNonNull(idc, "idc")).matches()) {
@@ -61,7 +67,8 @@ public final class NearAllocation implements AllocateMessageQueueStrategy {
     NearAllocation allocation = new NearAllocation(consumer, consumer.getAllocateMessageQueueStrategy(), idc);
     consumer.setAllocateMessageQueueStrategy(allocation);
     if (consumer.getOffsetStore() == null) {
-      consumer.setOffsetStore(DeferredOffsetStore.of(() -> allocation.offsetStoreOf(consumer.getConsumerGroup())));
+      consumer.setOffsetStore(DeferredOffsetStore.of(
+          () -> allocation.offsetStoreOf(consumer.getConsumerGroup(), consumer.getConsumeFromWhere())));
     }
   }
 
@@ -74,7 +81,8 @@ public final class NearAllocation implements AllocateMessageQueueStrategy {
     NearAllocation allocation = new NearAllocation(consumer, consumer.getAllocateMessageQueueStrategy(), idc);
     consumer.setAllocateMessageQueueStrategy(allocation);
     if (consumer.getOffsetStore() == null) {
-      consumer.setOffsetStore(DeferredOffsetStore.of(() -> allocation.offsetStoreOf(consumer.getConsumerGroup())));
+      consumer.setOffsetStore(DeferredOffsetStore.of(
+          () -> allocation.offsetStoreOf(consumer.getConsumerGroup(), consumer.getConsumeFromWhere())));
     }
   }
 
@@ -96,11 +104,21 @@ public final class NearAllocation implements AllocateMessageQueueStrategy {
   }
 
   /** Called while the consumer starts, when its settings are final. */
-  private OffsetStore offsetStoreOf(String group) {
-    if (!isBroadcasting()) return DeferredOffsetStore.atBrokers(consumer, group);
+  private OffsetStore offsetStoreOf(String group, ConsumeFromWhere start) {
+    if (!isBroadcasting()) return storeAtBrokers(group, start);
     String name = consumer.getInstanceName();
     boolean wasRenamed = !name.equals(unmarkedName) && !name.equals(markedName);
     return DeferredOffsetStore.inLocalFile(consumer, group, wasRenamed ? name : unmarkedName, wasRenamed ? name : markedName);
+  }
+
+  private OffsetStore storeAtBrokers(String group, ConsumeFromWhere start) {
+    MQClientInstance client = MQClientManager.getInstance().getOrCreateMQClientInstance(consumer);
+    // These starting points lie in the past, so a missing offset only repeats messages.
+    if (start == ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET || start == ConsumeFromWhere.CONSUME_FROM_TIMESTAMP) {
+      return new RemoteBrokerOffsetStore(client, group);
+    }
+    takeoverStore = new TakeoverOffsetStore(client, group);
+    return takeoverStore;
   }
 
   @Override
@@ -110,6 +128,7 @@ public final class NearAllocation implements AllocateMessageQueueStrategy {
 
   @Override
   public List<MessageQueue> allocate(String group, String self, List<MessageQueue> queues, List<String> members) {
+    if (takeoverStore != null) takeoverStore.note(queues);
     // Setting the instance name after install removes the mark. The other members then expect this one to read its
     // former share.
     if (!self.contains(MARK) || queues.isEmpty() || !members.contains(self)) {
