@@ -53,6 +53,10 @@ const figuresShape = {
     description: 'The estimated time until the backlog is empty, or null if the backlog is not shrinking.',
   }),
   cause: causeSchema,
+  lostIdc: z.string().optional().meta({
+    description:
+      'The lost IDC for whose consumers the messages wait. The cause is then `noReader`, or `unknown` if the tier cannot tell whether the reader was there.',
+  }),
 };
 
 const flowSchema = z.object({

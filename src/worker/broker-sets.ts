@@ -6,6 +6,7 @@ import type { AlertFinding } from '../core/alerts/board.ts';
 import { aboutBrokerSet } from '../core/alerts/subject.ts';
 import { SAMPLED_ALERTS, type SampledAlert } from '../core/leader/session-requests.ts';
 import { type GroupName, groupKey } from '../core/primitives/identifiers.ts';
+import { sum } from '../core/primitives/lists.ts';
 import { SETTING_ALERTS, type SettingAlert } from '../core/topics/broker-settings.ts';
 import { ConsumerAlerts, limited } from '../core/topics/consumer-alerts.ts';
 import { type JoinedGroup, joinGroups } from '../core/topics/consumer-groups.ts';
@@ -20,10 +21,25 @@ import type { SharedResults } from './shared-results.ts';
 /** The usual interval between two evaluations of the samples. An evaluation also needs a new result. */
 const JUDGE_EVERY_MS = 5_000;
 
+/**
+ * For this long after a new offset or a new slave, the reconciliation copies offsets as often as the master is sampled. One
+ * run is not enough, because a slave takes an offset only after it has copied the topic and the consumer group.
+ */
+const NEW_OFFSETS_MS = 30_000;
+
+/** The number of offsets that a set's slaves should hold together, or null before a sample, and when it last grew. */
+type OffsetCopies = { readonly count: number | null; readonly grownMs: number };
+
+const offsetCountOf = ({ groups }: SetSample): number =>
+  sum(
+    groups.flatMap(({ topics }) => topics).map(({ queues, withoutOffset }) => queues.length - withoutOffset),
+  );
+
 /** A broker set at the last tick, when it last changed, and when this leader first saw the set. */
 type Seen = Pick<WatchedSet, 'master' | 'topics' | 'brokerIds'> & {
   readonly changedMs: number;
   readonly firstMs: number;
+  readonly offsets: OffsetCopies;
 };
 
 /** The consumer groups that have broadcasting members in these samples, each as `CLUSTER/NAME`. */
@@ -119,8 +135,17 @@ export class BrokerSets implements Feature {
       .slice(0, GOVERNANCE_LIMITS.alertsPerName);
   }
 
+  /** Consumers can skip a queue's backlog at a new master that has no offset for it, whereas an old offset only repeats messages. */
+  #offsetCopies(set: GroupName, slaves: number): OffsetCopies {
+    const before = this.#seen.get(set)?.offsets ?? { count: null, grownMs: -Infinity };
+    const sample = this.#results.lastFinding({ kind: 'rocketmq', set });
+    if (sample === null) return before;
+    const count = offsetCountOf(sample.value) * slaves;
+    return { count, grownMs: count > (before.count ?? count) ? this.#nowMs() : before.grownMs };
+  }
+
   /** Begins the reconciliation of one set if it is due. */
-  #order({ set, nodes, master, topics, brokerIds }: WatchedSet): Seen {
+  #order({ set, nodes, master, topics, brokerIds, slaves }: WatchedSet): Seen {
     const { samplePeriodMs, reconcilePeriodMs } = GOVERNANCE_LIMITS;
     const before = this.#seen.get(set);
     const hasNewMaster = before?.master !== master;
@@ -130,7 +155,10 @@ export class BrokerSets implements Feature {
     const reconcile = { kind: 'reconcile', set } as const;
     const last = this.#results.outcomeOf(reconcile);
     const found = last?.finding.ok && last.finding.value.kind === 'reconcile' ? last.finding.value : null;
-    const isSettled = found !== null && found.problems.length + found.restoredTopics.length === 0;
+    const offsets = this.#offsetCopies(set, slaves);
+    const hasNewOffsets = this.#nowMs() - offsets.grownMs < NEW_OFFSETS_MS;
+    const isSettled =
+      found !== null && !hasNewOffsets && found.problems.length + found.restoredTopics.length === 0;
     const periodMs = Math.min(
       this.#nowMs() - changedMs,
       isSettled ? reconcilePeriodMs : found === null ? 0 : samplePeriodMs,
@@ -138,7 +166,7 @@ export class BrokerSets implements Feature {
     if ((last?.ageMs ?? periodMs) >= periodMs)
       void this.#results.refresh({ job: reconcile, nodes }, hasNewMaster && before !== undefined);
 
-    return { master, topics, brokerIds, changedMs, firstMs: before?.firstMs ?? this.#nowMs() };
+    return { master, topics, brokerIds, offsets, changedMs, firstMs: before?.firstMs ?? this.#nowMs() };
   }
 
   #alerts(
@@ -153,7 +181,10 @@ export class BrokerSets implements Feature {
         : [{ name: 'declarationsNotApplied', subject: aboutBrokerSet(groupKey(cluster, set)), message }];
     });
     const unapplied = this.#unapplied.confirmed(failing, context.raisedIds, this.#nowMs());
-    return [...limited(unapplied), ...this.#consumerAlerts.find(groups, context.raisedIds, this.#nowMs())];
+    return [
+      ...limited(unapplied),
+      ...this.#consumerAlerts.find(groups, context.raisedIds, this.#nowMs(), context.idcLosses),
+    ];
   }
 
   #reconcileProblem(set: GroupName, { declaredSets }: AlertContext): string | null {

@@ -13,7 +13,7 @@ import type { Feature, FeaturePorts } from './feature.ts';
 import type { Readings } from './sampling/readings.ts';
 
 type FlowPorts = Pick<FeaturePorts, 'applications'> & {
-  readonly node: Pick<FeaturePorts['node'], 'deniedFlows' | 'raisedIds' | 'setAlerts'>;
+  readonly node: Pick<FeaturePorts['node'], 'deniedFlows' | 'idcLosses' | 'raisedIds' | 'setAlerts'>;
   readonly brokers: Pick<FeaturePorts['brokers'], 'clock'>;
 };
 
@@ -51,7 +51,7 @@ export class Flows implements Feature {
     this.#joinedAtMs = nowMs;
     const uncovered = uncoveredFlows(this.#tracker.topics(), applications());
     const denied = uncovered.length === 0 ? [] : await node.deniedFlows(uncovered);
-    this.#tracker.join(sources, applications(), nowMs, denied);
+    this.#tracker.join(sources, applications(), nowMs, denied, await node.idcLosses());
     if (!isLeader) return;
     if (this.#alarms === null) {
       this.#alarms = new OwnerAlarms(await node.raisedIds(JUDGED_ALERTS), nowMs);

@@ -6,6 +6,7 @@
 import type { HostCalls } from '../brokers/host.ts';
 import type { AlertFinding } from '../core/alerts/board.ts';
 import type { AlertName } from '../core/alerts/catalogue.ts';
+import type { IdcLoss } from '../core/alerts/idc-losses.ts';
 import type { SubjectKind } from '../core/alerts/subject.ts';
 import type { MoveProbeResult } from '../core/leader/move-probes.ts';
 import type { BrokerAnswer, MoveAsk } from '../core/leader/rocketmq-port.ts';
@@ -47,6 +48,7 @@ export type WatchedSet = SetPlace &
   SetTraits & {
     readonly master: string;
     readonly topics: string;
+    readonly slaves: number;
     /** The ids of the registered brokers whose settings are recorded. One that registers anew may have others. */
     readonly brokerIds: readonly number[];
   };
@@ -55,6 +57,7 @@ export type ControlledBroker = { readonly cluster: string; readonly address: str
 
 export type AlertContext = {
   readonly declarations: readonly Declaration[];
+  readonly idcLosses: readonly IdcLoss[];
   readonly raisedIds: ReadonlySet<string>;
   /** The sets for which a topic, a consumer group or a pause is declared. */
   readonly declaredSets: ReadonlySet<GroupName>;

@@ -20,19 +20,19 @@ const RECONCILED = {
 
 const sampleOf = (scene: Scene): SetSample => samplesOf(scene)[0]?.value ?? assert.fail('no sample');
 
-test('a group that broadcasts only between two evaluations is noted, and noted once', async () => {
-  const stopped = sampleOf({ members: [] });
-  const { cluster, set } = stopped;
-  const running = sampleOf({ isBroadcasting: true, members: [member('shop@1', siteName('idc-a'), [set])] });
+const STOPPED = sampleOf({ members: [] });
+const { cluster, set } = STOPPED;
+
+function leader() {
+  const world = { slaves: 1, reconciliations: 0 };
   let nowMs = 0;
-  let current = stopped;
+  let current = STOPPED;
   const results = new SharedResults({
     self: SELF,
-    run: async ({ kind }) => ({
-      finding: accepted(kind === 'rocketmq' ? current : RECONCILED),
-      restMs: 0,
-      ageMs: 0,
-    }),
+    run: async ({ kind }) => {
+      if (kind === 'reconcile') world.reconciliations += 1;
+      return { finding: accepted(kind === 'rocketmq' ? current : RECONCILED), restMs: 0, ageMs: 0 };
+    },
     peers: { run: () => assert.fail('the node has no peers'), share: () => undefined },
     nowMs: () => nowMs,
   });
@@ -40,7 +40,15 @@ test('a group that broadcasts only between two evaluations is noted, and noted o
   const declaration = { cluster, name: 'billing', owner: '', pauses: [], topics: ['orders'] };
   const node = {
     watchedSets: async () => [
-      { cluster, set, nodes: [SELF], master: '10.1.0.7:10911', topics: '', brokerIds: [] },
+      {
+        cluster,
+        set,
+        nodes: [SELF],
+        master: '10.1.0.7:10911',
+        topics: '',
+        brokerIds: [],
+        slaves: world.slaves,
+      },
     ],
     alertContext: async () => ({
       declarations: [declaration],
@@ -56,15 +64,36 @@ test('a group that broadcasts only between two evaluations is noted, and noted o
     brokers: { clock: { now: () => ({ monotonicMs: nowMs }) } },
     applications: () => ({ ofConsumerGroup: () => null }),
   } as unknown as FeaturePorts);
-
-  for (const sample of [stopped, running, running, stopped]) {
+  const run = async (sample: SetSample, seconds: number): Promise<void> => {
     current = sample;
-    nowMs += 1_000;
-    await results.refresh({ job: { kind: 'rocketmq', set }, nodes: [SELF] }, true);
-    await feature.tick(true);
-  }
+    for (let second = 0; second < seconds; second += 1) {
+      nowMs += 1_000;
+      await results.refresh({ job: { kind: 'rocketmq', set }, nodes: [SELF] }, true);
+      await feature.tick(true);
+    }
+  };
+  return { world, proposed, run };
+}
 
+test('a group that broadcasts only between two evaluations is noted, and noted once', async () => {
+  const { proposed, run } = leader();
+  const running = sampleOf({ isBroadcasting: true, members: [member('shop@1', siteName('idc-a'), [set])] });
+  for (const sample of [STOPPED, running, running, STOPPED]) await run(sample, 1);
   assert.deepEqual(proposed, [
     { type: 'consumerGroup.noteBroadcasting', cluster, name: 'billing', isBroadcasting: true },
   ]);
+});
+
+test("a group's first offset and a new slave do not wait a minute for the copy of offsets", async () => {
+  const { world, run } = leader();
+  const reconciliationsIn = async (sample: SetSample, seconds: number): Promise<number> => {
+    world.reconciliations = 0;
+    await run(sample, seconds);
+    return world.reconciliations;
+  };
+  await run(sampleOf({ topics: [] }), 15);
+  assert.equal(await reconciliationsIn(STOPPED, 25), 3);
+  assert.equal(await reconciliationsIn(STOPPED, 25), 0);
+  world.slaves += 1;
+  assert.equal(await reconciliationsIn(STOPPED, 25), 3);
 });

@@ -1,5 +1,6 @@
 /** Samples the topics, consumer groups and producers of one RocketMQ master. It only reads. */
 
+import { isLostMember } from '../../core/alerts/idc-losses.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
 import { groupName, type SiteName } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
@@ -399,7 +400,7 @@ class SetSampler {
   /**
    * Adds each member's own report of its queues and subscriptions (request 307, consumer running info). A consumer that
    * does not answer occupies one of the few concurrent requests until its timeout, which bounds how many of the
-   * broker's threads this can block.
+   * broker's threads this can block. Members in a lost IDC are not asked, because their timeouts would delay the samples.
    */
   async #withReports(
     groups: readonly SampledGroup[],
@@ -409,7 +410,8 @@ class SetSampler {
     const untilMs = clock.now().monotonicMs + GOVERNANCE_LIMITS.reportsWithinMs;
     const asked = groups
       .filter((group) => !this.#task.reportedElsewhere.has(group.name) && mayAsk(group))
-      .flatMap(({ name, members }) => members.map((member) => ({ name, member })));
+      .flatMap(({ name, members }) => members.map((member) => ({ name, member })))
+      .filter(({ member }) => !isLostMember(member, this.#task.idcLosses));
     const reports = new Map<object, MemberReport | null>();
     await askForEach(asked, async ({ name, member }) => {
       if (clock.now().monotonicMs < untilMs) reports.set(member, await this.#report(name, member.clientId));

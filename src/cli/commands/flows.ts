@@ -49,7 +49,7 @@ type Figures = Omit<FlowDetailAnswer['idcs'][number], 'idc' | 'queues'> & Pick<F
 
 const SPARK = { bars: '▁▂▃▄▅▆▇█', columns: 60 } as const;
 
-function painted(paint: Paint, cause: Cause, text = causeWords(cause)): string {
+function painted(paint: Paint, cause: Cause, text = causeWords({ cause })): string {
   if (isFault(cause)) return paint.bad(text);
   return cause === 'none' ? paint.good(text) : paint.warning(text);
 }
@@ -65,7 +65,7 @@ const figureCells = (paint: Paint, figures: Figures): string[] => [
   rateText(figures.writtenPerSecond),
   rateText(figures.consumedPerSecond),
   timeText(figures.timeToZeroMs),
-  painted(paint, figures.cause, causeWords(figures.cause, figures.lacksGrant)),
+  painted(paint, figures.cause, causeWords(figures)),
 ];
 
 /** The column of ages appears only if a row is old. */
@@ -97,7 +97,7 @@ function listText(paint: Paint, rows: readonly FlowAnswer[]): string {
       ...figureCells(isOldSample(row) ? { ...paint, good: paint.warning } : paint, row),
     ],
   );
-  const worst = rows.find(({ cause }) => isFault(cause));
+  const worst = rows.find(({ cause, lostIdc }) => isFault(cause) || lostIdc !== undefined);
   if (worst === undefined) return shown;
   const { cluster, topic, consumerGroup, causeText } = worst;
   const command = commandLine('flows', [topic], { 'consumer-group': consumerGroup, cluster });

@@ -34,7 +34,7 @@ function WorstFlow({
   if (worst === undefined) return <>{UNKNOWN}</>;
   return (
     <>
-      <CauseState cause={cause} />
+      <CauseState cause={cause} lacksGrant={worst.lacksGrant} lostIdc={worst.lostIdc} />
       {cause !== 'none' && (
         <span class="muted small block">
           <a href={flowLink(worst)}>{worst.consumerGroup}</a> is {numberText(worst.backlog)} behind in{' '}

@@ -1,7 +1,7 @@
 /** Flows as a table, and the columns that a flow shares with its IDCs and queues. */
 import type { AnswerOf } from '../../contract/endpoints.ts';
 import type { FlowAnswer } from '../../contract/flows.ts';
-import { type Cause, causeWords, isOldSample } from '../../core/primitives/backlog-causes.ts';
+import { causeWords, type DetailedCause, isOldSample } from '../../core/primitives/backlog-causes.ts';
 import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { applicationLink, flowLink } from '../../reports/places.ts';
@@ -11,21 +11,17 @@ import { agoText, capitalized, listed, numberText, perSecondText, spanText } fro
 import { Callout, Empty, State } from './basics.tsx';
 import { PagedTable } from './filters.tsx';
 
-export const CauseState = ({
-  cause,
-  lacksGrant,
-}: {
-  readonly cause: Cause;
-  readonly lacksGrant?: boolean | undefined;
-}) => <State tone={CAUSE_TONES[cause]}>{capitalized(causeWords(cause, lacksGrant))}</State>;
+export const CauseState = (props: DetailedCause) => (
+  <State tone={CAUSE_TONES[props.cause]}>{capitalized(causeWords(props))}</State>
+);
 
 /** An old sample proves nothing about the present, so it is never shown as good. */
-const OldCause = ({ flow: { cause, lacksGrant, sampledMsAgo } }: { readonly flow: FlowAnswer }) => (
+const OldCause = ({ flow }: { readonly flow: FlowAnswer }) => (
   <>
-    <State tone={CAUSE_TONES[cause === 'none' ? 'unknown' : cause]}>
-      {capitalized(causeWords(cause, lacksGrant))}
+    <State tone={CAUSE_TONES[flow.cause === 'none' ? 'unknown' : flow.cause]}>
+      {capitalized(causeWords(flow))}
     </State>
-    <span class="muted small block">sampled {agoText(sampledMsAgo)}</span>
+    <span class="muted small block">sampled {agoText(flow.sampledMsAgo)}</span>
   </>
 );
 
@@ -35,6 +31,7 @@ type Figures = Pick<
   FlowAnswer,
   | 'cause'
   | 'lacksGrant'
+  | 'lostIdc'
   | 'backlog'
   | 'oldestAgeMs'
   | 'writtenPerSecond'
@@ -43,7 +40,7 @@ type Figures = Pick<
 >;
 
 export const figureCells = (figures: Figures) => [
-  <CauseState cause={figures.cause} lacksGrant={figures.lacksGrant} />,
+  <CauseState cause={figures.cause} lacksGrant={figures.lacksGrant} lostIdc={figures.lostIdc} />,
   numberText(figures.backlog),
   spanText(figures.oldestAgeMs),
   perSecondText(figures.writtenPerSecond),

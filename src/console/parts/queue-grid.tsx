@@ -1,7 +1,7 @@
 /** Which member reads which queue. Each IDC has a colour and a letter, and a queue that nobody reads is a hole. */
 import type { ComponentChildren } from 'preact';
 import type { FlowDetailAnswer } from '../../contract/flows.ts';
-import { CAUSE_WORDS, CAUSES } from '../../core/primitives/backlog-causes.ts';
+import { CAUSE_WORDS, CAUSES, causeWords } from '../../core/primitives/backlog-causes.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { CAUSE_TONES, membersOf } from '../flows.ts';
 import { PAGE_LIMITS } from '../limits.ts';
@@ -87,9 +87,9 @@ function Grid({ flow: { cluster, queues, members }, idcs }: Props) {
                 Cause
               </th>
               {queues.map((queue) => (
-                <td key={keyOf(queue)} title={CAUSE_WORDS[queue.cause]}>
+                <td key={keyOf(queue)} title={causeWords(queue)}>
                   <Sign tone={CAUSE_TONES[queue.cause]} />
-                  <span class="unseen">{CAUSE_WORDS[queue.cause]}</span>
+                  <span class="unseen">{causeWords(queue)}</span>
                 </td>
               ))}
             </tr>

@@ -14,9 +14,18 @@ export const CAUSE_WORDS: Readonly<Record<Cause, string>> = {
   none: 'keeping up',
 };
 
-/** Released clients refuse a `cause` that they do not know, so a lost grant is `noReader` with a field beside it. */
-export const causeWords = (cause: Cause, lacksGrant = false): string =>
-  cause === 'noReader' && lacksGrant ? 'no grant to read the topic' : CAUSE_WORDS[cause];
+/** Released clients refuse a `cause` that they do not know, so a lost grant and a lost IDC are fields beside it. */
+export type DetailedCause = {
+  readonly cause: Cause;
+  readonly lacksGrant?: boolean | undefined;
+  readonly lostIdc?: string | undefined;
+};
+
+export function causeWords({ cause, lacksGrant, lostIdc }: DetailedCause): string {
+  if (cause === 'noReader' && lacksGrant) return 'no grant to read the topic';
+  if (lostIdc === undefined) return CAUSE_WORDS[cause];
+  return `${cause === 'noReader' ? 'waiting' : 'possibly waiting'} for the lost IDC ${lostIdc}`;
+}
 
 /** Whether the backlog will stay until somebody acts. A pause is left out, because somebody asked for it. */
 export const isFault = (cause: Cause): boolean =>

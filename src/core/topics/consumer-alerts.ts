@@ -6,6 +6,7 @@
 
 import type { AlertFinding } from '../alerts/board.ts';
 import { alertId } from '../alerts/board.ts';
+import { type IdcLoss, isLostMember } from '../alerts/idc-losses.ts';
 import type { SampledAlert } from '../leader/session-requests.ts';
 import { commandLine } from '../primitives/command-line.ts';
 import { counted, runsText } from '../primitives/figure-text.ts';
@@ -15,6 +16,7 @@ import { visibleText } from '../primitives/visible-text.ts';
 import { pushTo } from '../routing/allocate.ts';
 import { RETRY_PREFIX } from '../state/rocketmq/topic-queries.ts';
 import type { GroupPart, JoinedGroup, Member } from './consumer-groups.ts';
+import { TAKEOVER_TEXTS } from './flows/lost-idcs.ts';
 import { GOVERNANCE_LIMITS } from './limits.ts';
 import type { SampledQueue } from './samples.ts';
 
@@ -45,10 +47,16 @@ function hasNoReader({ group, part, topic }: Place, { queue, behind, inFlight }:
   return group.areHoldersKnown || inFlight === 0;
 }
 
-function noReaderText(place: Place, queues: readonly SampledQueue[]): string {
+function noReaderText(place: Place, queues: readonly SampledQueue[], losses: readonly IdcLoss[]): string {
   const { group, part, topic } = place;
   const messages = counted(sum(queues.map(({ behind }) => behind)), 'message');
   const head = `Consumer group ${group.name} has ${messages} of topic ${topic} on ${part.set} in queues that nobody reads: ${runsText(queues.map(({ queue }) => queue))}.`;
+  const lost = group.members.filter((member) => isLostMember(member, losses));
+  if (lost[0] !== undefined) {
+    const outlook =
+      lost.length < group.members.length ? TAKEOVER_TEXTS.rocketmq : 'start consumers in another IDC';
+    return `${head} The group had ${counted(lost.length, 'member')} in the lost IDC ${lost[0].idc}: ${outlook}.`;
+  }
   return group.members.length === 0
     ? `${head} The group has no member. Start its consumers, or delete an abandoned group with mqadmin deleteSubGroup.`
     : `${head} The group has ${counted(group.members.length, 'member')}. To see how they share the queues, run: ${planCommand(place)}`;
@@ -82,6 +90,7 @@ export class ConsumerAlerts {
   #before = { sinceMs: this.#sinceMs, rates: this.#rates };
   #raised: ReadonlySet<string> = new Set();
   #nowMs = 0;
+  #losses: readonly IdcLoss[] = [];
   readonly #isOwned: (group: JoinedGroup) => boolean;
 
   /** `isOwned` says whether a consumer group belongs to an application. */
@@ -93,13 +102,19 @@ export class ConsumerAlerts {
    * Finds the alerts that are due. `raised` holds the ids of those already raised; a new worker treats them as
    * confirmed, so that they do not flap.
    */
-  find(groups: readonly JoinedGroup[], raised: ReadonlySet<string>, nowMs: number): SampledAlert[] {
+  find(
+    groups: readonly JoinedGroup[],
+    raised: ReadonlySet<string>,
+    nowMs: number,
+    losses: readonly IdcLoss[] = [],
+  ): SampledAlert[] {
     // Start with empty maps, so that conditions and rates which this pass does not see again are forgotten.
     this.#before = { sinceMs: this.#sinceMs, rates: this.#rates };
     this.#sinceMs = new Map();
     this.#rates = new Map();
     this.#raised = raised;
     this.#nowMs = nowMs;
+    this.#losses = losses;
     const byName = new Map<string, SampledAlert[]>();
     for (const alert of groups.flatMap((group) => this.#ofGroup(group)))
       pushTo(byName, alert.name, { ...alert, message: visibleText(alert.message).slice(0, LONGEST_MESSAGE) });
@@ -148,7 +163,7 @@ export class ConsumerAlerts {
     );
     return found.length === 0
       ? []
-      : [{ name, subject: subjectOf(place), message: noReaderText(place, found) }];
+      : [{ name, subject: subjectOf(place), message: noReaderText(place, found, this.#losses) }];
   }
 
   #withTwoReaders(place: Place, queues: readonly SampledQueue[]): SampledAlert[] {

@@ -1,5 +1,6 @@
 /** The parts of the replicated state that the governance worker gets. It never sees the whole state. */
 
+import type { IdcLoss } from '../alerts/idc-losses.ts';
 import type { ClusterName, GroupName, NodeName, SiteName } from '../primitives/identifiers.ts';
 import { compareText } from '../primitives/lists.ts';
 import { nameHash } from '../primitives/name-hash.ts';
@@ -55,6 +56,7 @@ export type SetTask = {
   readonly topics: ReadonlyMap<string, SetQueues>;
   /** Consumer groups whose members are asked for their reports through another set. */
   readonly reportedElsewhere: ReadonlySet<string>;
+  readonly idcLosses: readonly IdcLoss[];
   /** The declared topics, each with only its queues on this set. */
   readonly declaredTopics: readonly DeclaredTopic[];
   /** Whether the SDK can reach this set's topics through proxies. */
@@ -173,7 +175,12 @@ function* hostedReaders(state: MetadataState, name: GroupName): Steps<Map<string
   return readers;
 }
 
-export function* setTaskOf(state: MetadataState, name: GroupName, wallMs: number): Steps<Result<SetTask>> {
+export function* setTaskOf(
+  state: MetadataState,
+  name: GroupName,
+  wallMs: number,
+  idcLosses: readonly IdcLoss[] = [],
+): Steps<Result<SetTask>> {
   // The scan of the topics yields, and the state may change meanwhile. So everything that must be consistent is read
   // after the scan.
   const routed = yield* topicsOfSet(state, name);
@@ -186,6 +193,7 @@ export function* setTaskOf(state: MetadataState, name: GroupName, wallMs: number
     ...set,
     idc: idcOfSet(state, name),
     ...routed,
+    idcLosses,
     otherSets: setsOfCluster(state, set.cluster).flatMap((other) => (other.name === name ? [] : other.name)),
     setCount: state.namedSets.size,
     election: electionOf(state, name, wallMs),

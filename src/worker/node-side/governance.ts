@@ -8,6 +8,7 @@ import type { HostCalls, StreamsTask } from '../../brokers/host.ts';
 import { type Catalog, catalogOf } from '../../brokers/streams/catalog.ts';
 import { isNamed } from '../../core/alerts/board.ts';
 import type { AlertName } from '../../core/alerts/catalogue.ts';
+import { idcLossesIn } from '../../core/alerts/idc-losses.ts';
 import { REMINDERS, remindersOf } from '../../core/applications/reminders.ts';
 import type { BrokerAnswer, MoveAsk } from '../../core/leader/rocketmq-port.ts';
 import { SAMPLED_ALERTS } from '../../core/leader/session-requests.ts';
@@ -272,7 +273,9 @@ export class Governance implements GovernancePort {
     return {
       setTask: async (set, mustBeCurrent) => {
         const current = mustBeCurrent ? await this.#current(GOVERNANCE_LEVEL) : accepted(null);
-        return current.ok ? inSlices(setTaskOf(nodeApi.state(), set, clock.now().wallMs)) : current;
+        if (!current.ok) return current;
+        const { wallMs } = clock.now();
+        return inSlices(setTaskOf(nodeApi.state(), set, wallMs, idcLossesIn(nodeApi.alerts(), wallMs)));
       },
       setBrokers: (set) => brokersOf(nodeApi.state(), set),
       setsBeside(sets) {
@@ -374,6 +377,7 @@ export class Governance implements GovernancePort {
         brokerIds: recordedBrokersOf(state, place.set).map(({ id }) => id),
         ...setTraitsOf(state, place.set),
         master,
+        slaves: (set?.addresses.size ?? 1) - 1,
         topics: `${set?.topics} ${set?.rewrites?.count}`,
       };
     });
@@ -401,6 +405,7 @@ export class Governance implements GovernancePort {
     const clusters = new Set(declarations.map(({ cluster }) => cluster));
     return {
       declarations,
+      idcLosses: idcLossesIn(nodeApi.alerts(), this.#ports.clock.now().wallMs),
       raisedIds: this.#raisedIds(SAMPLED_ALERTS),
       declaredSets: new Set([
         ...sets.flatMap(({ cluster, name }) => (clusters.has(cluster) ? name : [])),

@@ -3,6 +3,7 @@
 import type { HostCalls } from '../../brokers/host.ts';
 import { holderKey } from '../../brokers/host.ts';
 import { queueCountOn } from '../../brokers/streams/catalog.ts';
+import { type IdcLoss, idcLossesIn } from '../../core/alerts/idc-losses.ts';
 import type { BrokerKind } from '../../core/primitives/broker-kinds.ts';
 import type { SiteName } from '../../core/primitives/identifiers.ts';
 import {
@@ -64,6 +65,7 @@ export type SamplingCalls = {
   samplingRevision(): string;
   /** Returns those of the flows whose consumer group is denied access to the topic, because it has no grant. */
   deniedFlows(flows: readonly FlowName[]): FlowName[];
+  idcLosses(): IdcLoss[];
   holderOf(job: SampleJob): Holder;
   /** The masters at which the leader has found undeclared Streams, and the cluster's declared topics. */
   undeclaredPlaces(cluster: string): {
@@ -171,6 +173,7 @@ export const samplingCalls = (side: NodeSide): SamplingCalls & Pick<HostCalls, '
     return JSON.stringify([appliedIndex, [null, ...sites.keys()].map((idc) => side.nodesFor(idc))]);
   },
   deniedFlows: (flows) => flows.filter((flow) => isDenied(side.nodeApi.state(), flow)),
+  idcLosses: () => idcLossesIn(side.nodeApi.alerts(), side.clock.now().wallMs),
   holderOf(job) {
     const state = side.nodeApi.state();
     return 'set' in job

@@ -11,7 +11,8 @@ import { connectorOf } from '../../../src/brokers/rocketmq/requests.ts';
 import { GOVERNANCE_LIMITS } from '../../../src/core/topics/limits.ts';
 import { writersIn } from '../../../src/core/topics/writers.ts';
 import { ADMIN_REQUEST } from '../../../src/rocketmq/wire/codes.ts';
-import { BROKER_A } from '../../core/state/broker-set-fixture.ts';
+import { idcLostAlert } from '../../core/alerts/idc-lost.ts';
+import { BROKER_A, IDC_B } from '../../core/state/broker-set-fixture.ts';
 import { closeListeners } from '../../http/listener-fixture.ts';
 import { workerParts } from '../../worker/sampling/worker-parts.ts';
 import { PLAIN } from './admin-broker.ts';
@@ -95,4 +96,17 @@ test("the nodes' probes and sends make no node a writer of a topic", async (t) =
   master.stored.properties = { UNIQ_KEY: v7(), pollux: '{}' };
   const written = writersIn(await sample()).map(({ topic }) => topic);
   assert.deepEqual(written, ['orders']);
+});
+
+test("a member in a lost IDC is not asked for its report, which would block one of the broker's threads", async (t) => {
+  const { master, node, brokers, clock, sample } = await sampling(t);
+  Object.assign(brokers, { idcOfClient: () => IDC_B });
+  master.groups.set('billing', {});
+  master.offsets.set('orders@billing', 0);
+  master.consumers.set('billing', [{ clientId: 'one', holds: [BROKER_A] }]);
+  await sample();
+  assert.equal(master.count(ADMIN_REQUEST.getConsumerRunningInfo), 1);
+  node.alertRows = [idcLostAlert(IDC_B, clock.now().wallMs)];
+  await sample();
+  assert.equal(master.count(ADMIN_REQUEST.getConsumerRunningInfo), 1);
 });

@@ -129,3 +129,11 @@ test('the last alert of a name says how many more there are', () => {
     new RegExp(`${alertsPerName} more places, for which no separate alert`),
   );
 });
+
+test('a queue without a reader names the lost IDC of its member', () => {
+  const finder = new ConsumerAlerts();
+  const groups = joinGroups(samplesOf({ members: [{ ...ONE, report: null }, TWO] }), []);
+  finder.find(groups, new Set(), 0);
+  const [alert] = finder.find(groups, new Set(), confirmMs, [{ idc: IDC_A, agoMs: confirmMs }]);
+  assert.match(alert?.message ?? '', /had 1 member in the lost IDC idc-a: the other members take over/);
+});

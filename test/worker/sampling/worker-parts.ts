@@ -4,6 +4,7 @@ import { newKafkaCaches } from '../../../src/brokers/kafka/broker.ts';
 import { withBrokers } from '../../../src/brokers/kinds.ts';
 import { SearchPace } from '../../../src/brokers/search-pace.ts';
 import { catalogOf } from '../../../src/brokers/streams/catalog.ts';
+import { idcLossesIn } from '../../../src/core/alerts/idc-losses.ts';
 import type { GroupKey, GroupName } from '../../../src/core/primitives/identifiers.ts';
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
 import { setTaskOf } from '../../../src/core/topics/tasks.ts';
@@ -33,7 +34,8 @@ export function workerParts(
       current: async () => accepted(null),
     }),
     externalTasks: () => [],
-    setTask: (set: GroupName) => inSlices(setTaskOf(nodeApi.state(), set, 0)),
+    setTask: (set: GroupName) =>
+      inSlices(setTaskOf(nodeApi.state(), set, 0, idcLossesIn(nodeApi.alerts(), clock.now().wallMs))),
     isDeclaredOnSets: (topic: string) => nodeApi.state().declaredTopics.has(topic),
     streamsTask: (group: GroupKey, names: readonly string[] | null) => {
       const topics = (catalog.topicsByGroup().get(group) ?? [])

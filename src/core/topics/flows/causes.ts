@@ -88,6 +88,7 @@ export function totalOf(queues: readonly FlowQueue[]): Figures {
   // A member takes turns among its queues, so only their sum shows whether it gains or loses.
   const trend = worst === 'slow' || worst === 'catchingUp' ? trendOf(speeds) : worst;
   const cause = trend === 'catchingUp' && queues.some(({ isMissing }) => isMissing) ? 'unknown' : trend;
+  const lostIdc = queues.find((one) => one.cause === cause && one.lostIdc !== undefined)?.lostIdc;
   return {
     backlog: speeds.backlog,
     writtenPerSecond: speeds.writtenPerSecond,
@@ -95,6 +96,7 @@ export function totalOf(queues: readonly FlowQueue[]): Figures {
     oldestAgeMs: mostOf(queues, (one) => one.oldestAgeMs),
     timeToZeroMs: cause === 'catchingUp' ? drainMsOf(speeds) : null,
     cause,
+    ...(lostIdc !== undefined && { lostIdc }),
   };
 }
 
@@ -115,13 +117,22 @@ export function queuesText(queues: readonly QueuePlace[]): string {
 
 type Explained = {
   readonly lacksGrant?: boolean;
+  readonly lostIdcText?: string;
   readonly figures: Figures;
   readonly queues: readonly FlowQueue[];
   readonly members: readonly Reader[] | null;
 };
 
+function stallText(queues: readonly FlowQueue[]): string {
+  const readers = listText(queues.flatMap((one) => one.readers ?? []).map(({ member }) => member));
+  const time = durationText(mostOf(queues, (one) => one.stalledMs) ?? 0);
+  return `nothing acknowledged for ${time} in ${queuesText(queues)}${readers === '' ? '' : `, held by ${readers}`}`;
+}
+
 function evidenceOf({ figures, queues, members, lacksGrant }: Explained): string | null {
   const concerned = queues.filter(({ cause }) => cause === figures.cause);
+  if (figures.lostIdc !== undefined)
+    return stallText(concerned.filter(({ lostIdc }) => lostIdc !== undefined));
   const speeds = `${rateText(figures.consumedPerSecond)} consumed, ${rateText(figures.writtenPerSecond)} written`;
   switch (figures.cause) {
     case 'noReader':
@@ -132,9 +143,7 @@ function evidenceOf({ figures, queues, members, lacksGrant }: Explained): string
     case 'stuck': {
       const faulty = concerned.find(({ fault }) => fault !== undefined);
       if (faulty?.fault !== undefined) return faultText(queuesText([faulty]), faulty.fault);
-      const readers = listText(concerned.flatMap((one) => one.readers ?? []).map(({ member }) => member));
-      const time = durationText(mostOf(concerned, (one) => one.stalledMs) ?? 0);
-      return `nothing acknowledged for ${time} in ${queuesText(concerned)}${readers === '' ? '' : `, held by ${readers}`}`;
+      return stallText(concerned);
     }
     case 'slow':
       return concerned.length > 0 && concerned.length < queues.length
@@ -154,7 +163,8 @@ function evidenceOf({ figures, queues, members, lacksGrant }: Explained): string
 
 /** The cause in words, followed by its evidence in parentheses. */
 export function causeText(flow: Explained): string {
-  const words = causeWords(flow.figures.cause, flow.lacksGrant);
+  const words = causeWords({ ...flow.figures, lacksGrant: flow.lacksGrant });
   const evidence = evidenceOf(flow);
-  return evidence === null ? words : `${words} (${evidence})`;
+  const loss = flow.lostIdcText === undefined ? '' : `; ${flow.lostIdcText}`;
+  return evidence === null ? words : `${words} (${evidence}${loss})`;
 }

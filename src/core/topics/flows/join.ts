@@ -35,6 +35,8 @@ export type Flow = FlowName &
     /** How long the group has acknowledged nothing in any queue while messages waited. */
     readonly idleMs: number;
     readonly lacksGrant?: boolean;
+    /** The loss of an IDC that bears on the cause, and what happens next. */
+    readonly lostIdcText?: string;
     readonly hadMembers: boolean;
     readonly withoutMembersMs: number;
   };

@@ -24,6 +24,8 @@ export const FLOW_LIMITS = {
   commitWindow: { commits: 10, overdueRatio: 2, assumedGapMs: 150_000, longestGapMs: 900_000 },
   /** The alert about lost messages stays for this time after the last sample that showed the loss. */
   lossMs: 600_000,
+  /** A stall that began up to this long before the alert `idcLost` can be a consequence of that loss. */
+  beforeIdcLostMs: 30_000,
   /** A backlog shrinks only if consumption exceeds production by this factor. Less is noise of sampling. */
   shrinkingRatio: 1.05,
   byKind: {

@@ -1,6 +1,7 @@
 /** Follows the readings of all masters. Every node has one, so a new leader knows the last hour. */
 
 import type { AlertFinding } from '../../alerts/board.ts';
+import type { IdcLoss } from '../../alerts/idc-losses.ts';
 import { boundsOf } from '../../state/applications/bounds.ts';
 import type { Ownership } from '../../state/applications/ownership.ts';
 import type { Reading, ReadingSource } from '../readings.ts';
@@ -11,6 +12,7 @@ import { flowKey, type JoinedTopic, joinMasters, topicKey, type WatchedMaster } 
 import { FLOW_LIMITS } from './limits.ts';
 import { lossAlerts, vanishedAlerts } from './losses.ts';
 import { withLostGrants } from './lost-grants.ts';
+import { withLostIdcs } from './lost-idcs.ts';
 import { type MasterTrack, nextMaster } from './master-track.ts';
 import { rateOf, sumOf } from './meter.ts';
 import type {
@@ -51,10 +53,11 @@ export class FlowTracker {
     ownership: Ownership,
     nowMs: number,
     denied: readonly FlowName[] = [],
+    losses: readonly IdcLoss[] = [],
   ): void {
     this.#sources = sources;
     this.#watched = this.#watch(nowMs);
-    this.#topics = withLostGrants(joinMasters(this.#watched), denied);
+    this.#topics = withLostIdcs(withLostGrants(joinMasters(this.#watched), denied), losses);
     this.#followBaselines(ownership, nowMs - (this.#joinedAtMs ?? nowMs));
     this.#record(nowMs);
     this.#joinedAtMs = nowMs;

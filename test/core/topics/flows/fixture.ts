@@ -2,7 +2,7 @@
 import type { AlertFinding } from '../../../../src/core/alerts/board.ts';
 import { OwnerAlarms } from '../../../../src/core/applications/owner-alarms.ts';
 import type { ServiceClass } from '../../../../src/core/primitives/applications.ts';
-import { clusterName, consumerGroupName } from '../../../../src/core/primitives/identifiers.ts';
+import { clusterName, consumerGroupName, siteName } from '../../../../src/core/primitives/identifiers.ts';
 import type { Bounds } from '../../../../src/core/state/applications/application.ts';
 import { type Ownership, ownershipOf } from '../../../../src/core/state/applications/ownership.ts';
 import { flowViews } from '../../../../src/core/topics/flows/answers.ts';
@@ -15,12 +15,13 @@ export const FLOW = { cluster: 'main', topic: 'orders', consumerGroup: 'mailer' 
 const WORKER: Reader = { member: 'worker-1', idc: 'idc-a' };
 
 /** Rates are per second. `waiting` holds the times at which the unacknowledged messages were written. */
-type Queue = { writes: number; reads: number; written: number; waiting: number[]; readers: Reader[] };
+type Queue = { writes: number; reads: number; written: number; waiting: number[]; readers: Reader[] | null };
 const queue = (): Queue => ({ writes: 2, reads: 100, written: 0, waiting: [], readers: [WORKER] });
 
 export class Traffic {
   readonly queues: readonly [Queue, Queue] = [queue(), queue()];
   members: readonly Reader[] = [WORKER];
+  kind: Reading['kind'] = 'streams';
   isPaused = false;
   lacksGrant = false;
   commitsInBatches = false;
@@ -38,6 +39,7 @@ export class Traffic {
   readonly #tracker = new FlowTracker();
   readonly #ownership: Ownership;
   #nowMs = 1_000_000;
+  #idcLostMs: number | null = null;
   #alarms = new OwnerAlarms([], this.#nowMs);
 
   constructor(serviceClass: ServiceClass = 'S4', bounds: Bounds = {}) {
@@ -73,6 +75,11 @@ export class Traffic {
     return this.set({ reads, readers: [WORKER] });
   }
 
+  loseIdcA(): this {
+    this.#idcLostMs = this.#nowMs;
+    return this;
+  }
+
   /** A new leader knows only the ids on the alert board. */
   elect(raisedIds: readonly string[]): this {
     this.#alarms = new OwnerAlarms(raisedIds, this.#nowMs);
@@ -90,7 +97,9 @@ export class Traffic {
       const isSampled = this.problem === null && this.#nowMs % (SAMPLE_EVERY_S * 1_000) === 0;
       if (isSampled) this.#tracker.add(this.#reading());
       const source = { cluster: FLOW.cluster, group: 'orders-a', problem: this.problem };
-      this.#tracker.join([source], this.#ownership, this.#nowMs, this.lacksGrant ? [FLOW] : []);
+      const losses =
+        this.#idcLostMs === null ? [] : [{ idc: siteName('idc-a'), agoMs: this.#nowMs - this.#idcLostMs }];
+      this.#tracker.join([source], this.#ownership, this.#nowMs, this.lacksGrant ? [FLOW] : [], losses);
       this.alerts = this.#alarms.find(this.#tracker, this.#ownership, this.#nowMs);
       for (const { name } of this.alerts) this.everRaised.add(name);
     }
@@ -127,7 +136,7 @@ export class Traffic {
     const topics = [{ topic: FLOW.topic, queues, hotKey, overdueMs, meanBytes: 100, consumers: [consumer] }];
     const place = { cluster: FLOW.cluster, group: 'orders-a', idc: 'idc-a' };
     return {
-      kind: 'streams',
+      kind: this.kind,
       ...place,
       master,
       atMs: this.#nowMs,
