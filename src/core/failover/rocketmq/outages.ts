@@ -20,6 +20,7 @@ import { masterBrokerOf, wasNeverMastered } from '../../state/rocketmq/broker-se
 import { type Broker, type BrokerSet, PERMISSION_BITS } from '../../state/rocketmq/broker-set-state.ts';
 import type { MetadataState } from '../../state/state.ts';
 import { masterHeartbeatOf } from './confirmed-offset.ts';
+import { hasTakenMasterRole } from './master-role.ts';
 import { acceptLoss } from './records.ts';
 import { refusalText } from './route-alerts.ts';
 import type { SetContext } from './set-context.ts';
@@ -159,7 +160,7 @@ export class SetOutages {
   #noteConfirmation(set: BrokerSet, watch: Watch): boolean {
     const master = masterBrokerOf(set);
     const heartbeat = master && masterHeartbeatOf(this.#sets, set, master);
-    if (heartbeat?.confirmOffset === undefined || heartbeat.epoch < set.masterEpoch) {
+    if (heartbeat?.confirmOffset === undefined || !hasTakenMasterRole(this.#sets, set)) {
       watch.confirmation = null;
       return false;
     }

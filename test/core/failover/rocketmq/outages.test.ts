@@ -11,7 +11,7 @@ import { registration } from '../../state/broker-set-fixture.ts';
 import { AlertJudge } from './alert-judge.ts';
 import { NAME } from './broker-signs.ts';
 import { BrokerTier, IDC_A, IDC_B, NODES } from './broker-tier.ts';
-import { blockOnShortage } from './set-ups.ts';
+import { blockOnShortage, runningSet, STOCK } from './set-ups.ts';
 
 const LIVES = Number(process.env['SET_LIVES'] ?? 8);
 const FAULTS_PER_LIFE = 5;
@@ -57,6 +57,20 @@ test('a master whose death cannot be confirmed is an alert, and the command in i
 
 test('a master that waits for a broker outside the committed sync state set is an alert', () => {
   const world = judgedWorld();
+  world.currentMaster.doubted = [9];
+  world.run(22_000);
+  assert.match(world.alertOf('takesNoWrites') ?? '', /stores messages that its slaves do not confirm/);
+});
+
+test('that alert is also raised for a master that could not record its epoch', () => {
+  const world = runningSet(STOCK);
+  world.isIdle = true;
+  world.moveTo(3);
+  world.moveTo(1);
+  world.moveTo(3);
+  world.run(2_000);
+  assert.notEqual(world.currentMaster.epochs.at(-1)?.epoch, world.set.masterEpoch);
+  world.isIdle = false;
   world.currentMaster.doubted = [9];
   world.run(22_000);
   assert.match(world.alertOf('takesNoWrites') ?? '', /stores messages that its slaves do not confirm/);

@@ -53,8 +53,9 @@ test('a pause shorter than the detection time costs no member', () => {
 test('a master that no slave follows keeps them all as its successors', () => {
   const world = worldOf();
   for (const id of [2, 3]) world.broker(id).follows = null;
+  const { syncStateSetEpoch } = world.set;
   world.run(15_000);
-  assert.deepEqual(world.set.syncStateSet, [1, 2, 3]);
+  assert.deepEqual([world.set.syncStateSet, world.set.syncStateSetEpoch], [[1, 2, 3], syncStateSetEpoch]);
   world.kill(1);
   world.until(() => world.set.master !== 1 && world.set.master !== null, 'elected');
   world.judge();
