@@ -18,6 +18,17 @@ export const idcLossesIn = (alerts: readonly Alert[], wallMs: number): IdcLoss[]
     agoMs: Math.max(0, wallMs - sinceWallMs),
   }));
 
+type Placed = { readonly idc: string | null };
+
 /** Whether the member is in an IDC that was lost so recently that brokers may still list its dead consumers. */
-export const isLostMember = (member: { readonly idc: string | null }, losses: readonly IdcLoss[]): boolean =>
+export const isLostMember = (member: Placed, losses: readonly IdcLoss[]): boolean =>
   losses.some(({ idc, agoMs }) => idc === member.idc && agoMs < RECENT_LOSS_MS);
+
+/** Leaves out the members in a lost IDC. If no other member remains, all stay, because some of them may be alive. */
+export function survivingMembers<Member extends Placed>(
+  members: readonly Member[],
+  losses: readonly IdcLoss[],
+): readonly Member[] {
+  const survivors = members.filter((member) => !isLostMember(member, losses));
+  return survivors.length > 0 ? survivors : members;
+}

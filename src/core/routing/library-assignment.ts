@@ -3,7 +3,6 @@
  * Streams (`allocate.ts`). Each member may ask a different node, so the answer must depend only on the
  * request, the replicated state, and the alerts that the leader shares with all nodes.
  */
-import { type IdcLoss, isLostMember } from '../alerts/idc-losses.ts';
 import { type GroupName, memberId, type SiteName } from '../primitives/identifiers.ts';
 import type { ConsumerGroup } from '../state/state.ts';
 import { coversClient } from '../streams/client-ids.ts';
@@ -16,15 +15,6 @@ export const isPausedMember = (
   { pauses = [] }: Pick<ConsumerGroup, 'pauses'>,
   member: RocketmqMember,
 ): boolean => pauses.some(({ scope }) => coversClient(scope, member));
-
-/** Leaves out the members in a lost IDC. If no other member remains, all stay, because some of them may be alive. */
-export function survivingMembers(
-  members: readonly RocketmqMember[],
-  losses: readonly IdcLoss[],
-): readonly RocketmqMember[] {
-  const survivors = members.filter((member) => !isLostMember(member, losses));
-  return survivors.length > 0 ? survivors : members;
-}
 
 /** The queues of each member, by client id. `members` are those that are not paused. */
 export function assignByIdc(

@@ -4,7 +4,7 @@
  * `m CLIENT-ID` for each member. The answer has two lines of comma-separated numbers: for each queue the
  * position of its member or -1, then the positions of the paused members.
  */
-import { idcLossesIn } from '../../../core/alerts/idc-losses.ts';
+import { idcLossesIn, survivingMembers } from '../../../core/alerts/idc-losses.ts';
 import { clusterName, consumerGroupName, groupName } from '../../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../../core/primitives/limits.ts';
 import {
@@ -13,7 +13,6 @@ import {
   queueKey,
   type RocketmqMember,
   type RocketmqQueue,
-  survivingMembers,
 } from '../../../core/routing/library-assignment.ts';
 import { findConsumerGroup } from '../../../core/state/queries.ts';
 import { idcOfSet } from '../../../core/state/rocketmq/broker-set-queries.ts';
