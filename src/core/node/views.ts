@@ -4,7 +4,7 @@ import { periodsOfRows } from '../failover/rocketmq/evidence.ts';
 import { type GroupName, groupKey, replicaId } from '../primitives/identifiers.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
 import { masterBrokerOf } from '../state/rocketmq/broker-set-queries.ts';
-import { lossRisksOf } from '../state/rocketmq/predictions.ts';
+import { lossRisksOf, waitsForConsent } from '../state/rocketmq/predictions.ts';
 import type { BrokerGroup, MetadataState } from '../state/state.ts';
 import type { ServerView, View } from '../what-if/present.ts';
 import type { NodeApi } from './node-api.ts';
@@ -74,6 +74,7 @@ export function viewOfBrokerSet(
       bytesPerSecond,
       isUnaskable: figures.hasUnaskableBrokers(set.key),
       lossRisks: elected === null ? [] : lossRisksOf(state, set, elected),
+      waitsForConsent: elected !== null && waitsForConsent(state, set, elected),
     };
   }
   const cluster = state.namedSets.get(name)?.cluster;

@@ -12,7 +12,7 @@ import { authorOf, lifting } from '../leader/brakes.ts';
 import { type CommandOptions, commandLine } from '../primitives/command-line.ts';
 import { stopOfBrokerSet } from '../state/rocketmq/broker-set-queries.ts';
 import type { BrokerSet, Broker as StoredBroker } from '../state/rocketmq/broker-set-state.ts';
-import { LOSS_RISKS, type LossRisk, predictWrites, withElected } from '../state/rocketmq/predictions.ts';
+import { LOSS_RISKS, predictWrites, withElected } from '../state/rocketmq/predictions.ts';
 import type { AutomaticStop } from '../state/state.ts';
 import { type Aftermath, type Fate, isGone } from './aftermath.ts';
 import {
@@ -51,14 +51,12 @@ const ESTIMATES_MS = {
 
 type Broker = StoredBroker & { readonly server: ServerView; readonly fate: Fate };
 
-type Scene = {
+type Scene = Pick<BrokerSetView, 'isUnaskable' | 'lossRisks' | 'waitsForConsent'> & {
   readonly after: Aftermath;
   readonly set: BrokerSet;
   readonly master: Broker;
   readonly slaves: readonly Broker[];
   readonly leader: NodeView | null;
-  readonly isUnaskable: boolean;
-  readonly lossRisks: readonly LossRisk[];
 };
 
 const electing = ({ name }: BrokerSet, options: CommandOptions): string =>
@@ -76,15 +74,7 @@ export function forecastBrokerSet(after: Aftermath, view: BrokerSetView, leader:
     return outlook('staysDown', 'noMaster', 'The broker set has no master.', { command });
   }
   const slaves = brokers.filter((broker) => broker !== master);
-  const scene = {
-    after,
-    set,
-    master,
-    slaves,
-    leader,
-    isUnaskable: view.isUnaskable ?? false,
-    lossRisks: view.lossRisks,
-  };
+  const scene = { ...view, after, master, slaves, leader };
   const { server, fate } = master;
   if (fate === 'diskFull') {
     const detail = `${server.id} refuses messages and still sends heartbeats, so no election starts. Free its disk, or elect another master.`;
@@ -267,7 +257,7 @@ function droppedMs({ set, master }: Scene, absent: readonly Broker[]): number {
 }
 
 function keep(scene: Scene): Outlook {
-  const { after, set, master, slaves, leader, lossRisks } = scene;
+  const { after, set, master, slaves, leader, waitsForConsent } = scene;
   const nextMaster = master.server;
   const members = slaves.filter(({ id }) => set.syncStateSet.includes(id));
   // A slave that lags or cannot write falls behind, and is dropped like one that is gone.
@@ -293,8 +283,7 @@ function keep(scene: Scene): Outlook {
   });
   const shrunk = withMembers(set, master, syncStateSet, goesOn);
   const isSilent = absent.some(({ fate }) => fate !== 'lost' && fate !== 'lagging');
-  // The nodes drop the last slave only for a master that waits for their consent (`stuck-members.ts`).
-  const keepsLastSlave = syncStateSet.length === 1 && isSilent && lossRisks[0] === 'dropsSlaves';
+  const keepsLastSlave = syncStateSet.length === 1 && isSilent && !waitsForConsent;
   return keepsLastSlave && shrunk.outcome === 'goesOn'
     ? blocked('shortage', 'Without the plug-in, the last slave is dropped only once its connection closes.')
     : shrunk;

@@ -78,7 +78,7 @@ export function costOfNextFailure(present: Present, view: View): NextFailure | n
   if (view.kind === 'routesOnly' || masterIn(view)?.isUp !== true) return null;
   if (view.kind === 'group' && (view.group.watchOnly || view.group.phase.kind !== 'active')) return null;
   const value = namesOf(view);
-  const risks = view.kind === 'brokerSet' ? view.lossRisks : [];
+  const risks = view.kind === 'brokerSet' ? `${view.lossRisks} ${view.waitsForConsent}` : '';
   const seen = `${tierText(present)} ${view.servers.map(serverText)} ${risks}`;
   const before = known.get(value);
   if (before?.seen === seen && before.stops === present.stops) return before.cost;

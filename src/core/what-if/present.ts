@@ -94,6 +94,8 @@ export type BrokerSetView = Seen & {
   readonly isUnaskable?: boolean;
   /** Why the replacement of the present master can lose messages. */
   readonly lossRisks: readonly LossRisk[];
+  /** The nodes drop the last slave only if the master waits for their consent. */
+  readonly waitsForConsent: boolean;
 };
 /** A RocketMQ broker set for which pollux is only the name server, and not the controller. */
 type RoutesOnlyView = Seen & {

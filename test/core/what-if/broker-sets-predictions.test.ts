@@ -3,9 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { must } from '../../../src/core/primitives/assert.ts';
 import { needsOfIdc } from '../../../src/core/promotion/draining.ts';
+import { takesWrites } from '../../../src/core/what-if/outlook.ts';
 import { switchOffWarnings } from '../../../src/http/endpoints/plan-warnings.ts';
 import { NAME } from '../failover/rocketmq/broker-signs.ts';
-import { B, type BrokerTier, IDC_A } from '../failover/rocketmq/broker-tier.ts';
+import { B, type BrokerTier, IDC_A, IDC_B } from '../failover/rocketmq/broker-tier.ts';
 import {
   DEFAULT_SETTINGS,
   notePlugIn,
@@ -13,6 +14,7 @@ import {
   registerAsNewest,
   setOnShortage,
 } from '../failover/rocketmq/recorded-brokers.ts';
+import { FOUR, PLUG_IN, runningSet, STOCK, THREE } from '../failover/rocketmq/set-ups.ts';
 import { drillBegin } from '../state/ledger.ts';
 import { askLoop } from './asking.ts';
 
@@ -111,3 +113,37 @@ test("the consumers' wait follows the timeout of the broker that is the master a
   assert.match(forecastOf(world, 'idc-b').verdict, /unread for up to 150 s/);
   assert.doesNotMatch(forecastOf(world, 'witness').verdict, /consumers/);
 });
+
+const PAIR = [IDC_A, IDC_B];
+const SET_UPS = [
+  ['three brokers with the plug-in', PLUG_IN, THREE],
+  ['two brokers with the plug-in', PLUG_IN, PAIR],
+  ['four brokers with the plug-in', PLUG_IN, FOUR],
+  ['three stock brokers', STOCK, THREE],
+  ['four stock brokers', STOCK, FOUR],
+  ['two stock brokers that may write alone', { ...STOCK, minInSyncReplicas: 1 }, PAIR],
+] as const;
+
+function comparesWithLoss(world: BrokerTier, idc: typeof IDC_A): void {
+  world.run(6_000);
+  const { outcome, pauseMs, detail } = rowOf(world, idc);
+  world.cutSite(idc);
+  for (const broker of world.brokers) if (broker.site === idc) broker.state = 'silent';
+  world.run(pauseMs ?? 15_000);
+  const { size } = world.acknowledged;
+  world.run(1_000);
+  const forecast = `${idc} under ${world.set.onShortage}: ${outcome} in ${pauseMs} ms. ${detail}`;
+  assert.equal(world.acknowledged.size > size, takesWrites(outcome), forecast);
+}
+
+for (const [name, traits, sites] of SET_UPS) {
+  test(`${name} write without either IDC if and when the forecast says so`, () => {
+    for (const onShortage of ['degrade', 'block'] as const) {
+      for (const idc of PAIR) {
+        const world = runningSet(traits, sites);
+        setOnShortage(world, onShortage);
+        comparesWithLoss(world, idc);
+      }
+    }
+  });
+}
