@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, type TestContext, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
+import { statusAnswerSchema } from '../../src/contract/status.ts';
 import { runLine } from '../cli/run-against.ts';
 import { eventually } from '../support/eventually.ts';
 import { type Ground, isWhole, prepareGround } from '../support/ground.ts';
@@ -136,6 +137,24 @@ test('a server with other data is refused; attached by hand it is added, and rem
   await assert.rejects(client.set('stray', '1'), /READONLY/);
 });
 
+/** The drained slave in idc-b is in no sync set, but it is the group's only running server while those in idc-a fail. */
+async function needsIdcWhileOthersAreFrozen(): Promise<void> {
+  await pollux('automation pause --all --reason test');
+  for (const number of [1, 2]) server(number).signal('SIGSTOP');
+  try {
+    await eventually('idc-b is needed again', async () => {
+      const { idcs } = statusAnswerSchema.parse((await ground.tier.call('GET', '/v1/status')).body);
+      const needs = idcs.flatMap(({ neededBy = [] }) => neededBy);
+      return needs.some(({ message }) => message.includes('without idc-b the group may take no writes'));
+    });
+  } finally {
+    for (const number of [1, 2]) server(number).signal('SIGCONT');
+  }
+  const acknowledged = load.acknowledged().length;
+  await eventually('writes go on', () => load.acknowledged().length > acknowledged + 100);
+  await pollux('automation resume --all');
+}
+
 test('a group that blocks on shortage keeps the slave and the IDC that it needs, and says so', async () => {
   await pollux('group set orders --on-shortage block');
   assert.match(await pollux('replica drain orders orders-4', 1), /cross-idc cannot be met without orders-4/);
@@ -147,6 +166,7 @@ test('a group that blocks on shortage keeps the slave and the IDC that it needs,
   await pollux('group set orders --on-shortage degrade');
   assert.match(await pollux('evacuate idc-b'), /idc-b is drained, and can be switched off/);
   assert.notEqual((await ground.tier.leader()).site, 'idc-b');
+  await needsIdcWhileOthersAreFrozen();
   await pollux('return idc-b');
   await whole();
 });
