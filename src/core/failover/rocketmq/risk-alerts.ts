@@ -53,14 +53,21 @@ function singleCopy({ context }: SetContext, set: BrokerSet, now: Instant): stri
 function brokerDropsSlaves({ context }: SetContext, set: BrokerSet): string | null {
   const ids = brokersAtRisk(context.state(), set, 'dropsSlaves');
   if (ids.length === 0) return null;
+  // An operator may have lowered this setting during an outage, and the broker keeps it over restarts.
+  const lowered = ids.filter((id) => set.brokers.get(id)?.minInSyncReplicas === 1);
+  const alone =
+    lowered.length === 0
+      ? ''
+      : ` With minInSyncReplicas=1, ${brokersText(lowered)} can do that even without a slave, so set it to 2 while the plug-in is missing.`;
   const finding =
     context.state().featureLevel < PLUG_IN_LEVEL
       ? "and the tier cannot record whether the plug-in runs there until 'pollux tier upgrade finish'"
       : 'and the heartbeats from there show no running plug-in';
   return (
     `Broker set ${set.name} runs RocketMQ 5.4.0 or newer on ${brokersText(ids)}, ${finding}. ` +
-    'Without the plug-in, a master that is cut off and replaced can answer SEND_OK until the cut ends, and all those messages are lost. ' +
-    'Add the jar pollux-rocketmq-broker, set messageStorePlugIn=pollux.rocketmq.LosslessPlugIn, and restart one broker at a time.'
+    'Without the plug-in, a master that is cut off and replaced can answer SEND_OK until the cut ends, and all those messages are lost.' +
+    alone +
+    ' Add the jar pollux-rocketmq-broker, set messageStorePlugIn=pollux.rocketmq.LosslessPlugIn, and restart one broker at a time.'
   );
 }
 

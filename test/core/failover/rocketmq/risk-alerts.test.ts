@@ -92,6 +92,8 @@ test('each broker of 5.4.0 or newer is named until its plug-in is recorded, with
   notePlugIn(world.upgraded(), 1);
   assert.match(warning(), /brokers 2, 3, .*no running plug-in.*are lost.*messageStorePlugIn/);
   assert.deepEqual(pagesOf(world), ['brokerDropsSlaves']);
+  world.commit({ type: 'brokerSet.noteBroker', name: NAME, brokerId: 3, minInSyncReplicas: 1 });
+  assert.match(warning(), /With minInSyncReplicas=1, broker 3 /);
   for (const id of [2, 3]) notePlugIn(world, id);
   assert.equal(warning(), '');
 });
