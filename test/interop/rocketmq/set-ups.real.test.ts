@@ -3,6 +3,7 @@ import { long } from '../../support/long.ts';
 import { named } from '../../support/named.ts';
 import { testRows } from './row-tests.ts';
 import { CONTROLLER_ROWS } from './rows/controller.ts';
+import { EPOCH_ROWS } from './rows/epochs.ts';
 import { GRPC_PROXY_ROWS } from './rows/grpc-proxy.ts';
 import { LIMIT_ROWS } from './rows/limits.ts';
 import { LOST_IDC_ROWS } from './rows/lost-idc.ts';
@@ -31,6 +32,7 @@ const rows = [
   ...GRPC_PROXY_ROWS,
   ...REGISTRATION_ROWS,
   ...CONTROLLER_ROWS,
+  ...EPOCH_ROWS,
   ...REPLACED_MASTER_ROWS,
 ];
 
