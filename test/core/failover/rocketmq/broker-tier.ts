@@ -283,6 +283,8 @@ export class BrokerTier {
 
   /** The acknowledged messages that have not reached the handler of each IDC's consumer. Call it when the set is whole. */
   unhandled(): string[] {
+    // The master may have been elected after the consumers' last pull.
+    for (const consumer of this.#consumers) consumer.pull(this.currentMaster);
     return [...this.acknowledged].filter((message) =>
       this.#consumers.some(({ handled }) => !handled.has(message)),
     );

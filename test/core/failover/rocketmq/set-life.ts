@@ -111,7 +111,7 @@ function comeToRest(world: BrokerTier): number {
     if (world.tier.leader() === null || !world.isWhole()) return false;
     return world.acknowledged.has(world.currentMaster.log.at(-1) ?? '');
   };
-  // The consumers need a step to find the master.
+  // The set can look whole until the brokers have acted on the repair.
   world.run(200);
   world.until(isAtRest, 'at rest', 90_000);
   assert.equal(world.masters().length, 1);
