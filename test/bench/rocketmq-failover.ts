@@ -79,6 +79,8 @@ async function measureGap(ground: RocketmqGround, strike: Strike, name: string, 
   const master = await ground.master(SET.name);
   if (master.place.idc !== 'idc-a') throw new Error('the master has left idc-a before the fault');
   const leader = await leaderAmong(controllersOf(ground.tier));
+  // The producer has just started, so without this pause every fault would meet the same phase of its route poll.
+  await pause(Math.random() * ADVISED_POLL_MS);
   const struckAtMs = Date.now();
   await strike(ground, master);
   const hasResumed = await holdsWithin(RESUME_WITHIN_MS, sendsSince(Date.now()));
