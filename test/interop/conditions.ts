@@ -10,7 +10,7 @@ export const APPLY_TIMED_OUT: Condition = {
   pattern: /\b(timedOut|brokerUnreachable|outcomeUnknown|outcome unknown)\b/,
 };
 
-/** A JVM that is still loading its classes can exceed the client's 3 s for its first request, and then fails to start. */
+/** A JVM that is still loading its classes can exceed the client's timeout for its first request, and then fails to start. */
 export const COLD_CLIENT: Condition = {
   because: "a Java client's first request timed out",
   pattern: /Remoting(Timeout|Connect|TooMuchRequest)Exception/,

@@ -5,7 +5,9 @@ import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { z } from 'zod';
 import { WAIT_LIMIT_MS } from '../../support/eventually.ts';
+import { repeatOn } from '../../support/repeat-on.ts';
 import type { Host } from '../../support/sites.ts';
+import { COLD_CLIENT } from '../conditions.ts';
 import type { Settings } from './ground.ts';
 import { AGENT_CLASSES, type Jars } from './jars.ts';
 import { javaLine } from './java-process.ts';
@@ -184,7 +186,8 @@ export class Agent {
     name: string,
     { group, topic, style, allocation, periods = 'agent' }: Membership,
   ): Promise<string> {
-    return z.string().parse(await this.ask('join', name, group, topic, style, allocation, periods));
+    const start = () => this.ask('join', name, group, topic, style, allocation, periods);
+    return z.string().parse(await repeatOn([COLD_CLIENT], start));
   }
 
   sentBy(name: string): readonly Sent[] {

@@ -3,6 +3,8 @@ import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { eventually } from '../../../support/eventually.ts';
 import { IDCS } from '../../../support/ground.ts';
+import { repeatOn } from '../../../support/repeat-on.ts';
+import { COLD_BROKER, COLD_CLIENT } from '../../conditions.ts';
 import type { Broker } from '../broker.ts';
 import type { Idc, RocketmqGround, SetName } from '../ground.ts';
 import { replicationOf } from '../replication.ts';
@@ -52,7 +54,10 @@ export async function startClients(ground: RocketmqGround, name: string): Promis
   await createTopics(ground);
   const all = ground.sets.map((set) => new SetClients(ground, set.name, name));
   await Promise.all([copiedTopics(ground), ...all.map((clients) => clients.start())]);
-  for (const { set } of all) await ground.agents['idc-b'].ask('witness', 'open', topicOf(set));
+  for (const { set } of all)
+    await repeatOn([COLD_CLIENT, COLD_BROKER], () =>
+      ground.agents['idc-b'].ask('witness', 'open', topicOf(set)),
+    );
   return all;
 }
 

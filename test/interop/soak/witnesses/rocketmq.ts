@@ -44,8 +44,15 @@ export async function startRocketmqWitnesses(
   const { agents } = rocketmq;
   const names: string[] = [];
   for (const holder of SET_NAMES) {
-    for (const idc of IDCS)
-      await agents[idc].ask('consume', consumerOf(holder, idc), topicOf(holder), 'together');
+    for (const idc of IDCS) {
+      const group = consumerOf(holder, idc);
+      await agents[idc].join(group, {
+        group,
+        topic: topicOf(holder),
+        style: 'together',
+        allocation: 'stock',
+      });
+    }
     for (const { style, idc, pauseMs } of PRODUCERS) {
       const witness = `${holder}/${idc}/${style}`;
       names.push(witness);
