@@ -40,7 +40,7 @@ usage: deploy/test.sh [--all] [--long [PART...]]
                      After a change to src/worker, src/brokers, src/core/topics, src/core/applications or deploy/observe.
     topics           The SDK and the gateway on real Redis, RocketMQ and Kafka, and topics that move between them.
                      After a change to src/sdk, src/gateway, src/brokers or src/worker/changes.
-    soak             Half an hour of random faults and operators' actions under stock clients: alerts, loss, and the nodes' memory.
+    soak             An hour of random faults and operators' actions under stock clients: alerts, loss, and the nodes' memory.
                      After a change to alerts, failover or drills.
     tools            The API pages, and the tests of developers' commands: test runner, simulator, benchmarks, import rules.
                      After a change to one of them, or to what the package exports.

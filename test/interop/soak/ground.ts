@@ -1,6 +1,4 @@
 /** One tier with Redis groups, RocketMQ sets and a gateway, at three sites with latency between them. */
-import { join } from 'node:path';
-import { pathToFileURL } from 'node:url';
 import { must } from '../../../src/core/primitives/assert.ts';
 import { eventually } from '../../support/eventually.ts';
 import {
@@ -10,8 +8,8 @@ import {
   taken,
   takenByLeader,
 } from '../../support/ground.ts';
+import { LiveHeaps } from '../../support/live-heaps.ts';
 import { type PolluxProcess, startPollux } from '../../support/pollux-process.ts';
-import { repositoryRoot } from '../../support/repository.ts';
 import { delaySites, type SiteDelay } from '../../support/site-delay.ts';
 import type { Host, Sites } from '../../support/sites.ts';
 import { environmentOf, PATIENT_CONSENSUS, type Tier } from '../../support/tier.ts';
@@ -38,14 +36,6 @@ const CONFIGURATION = {
 /** A degraded group has acknowledged writes that only its master holds, and the run may kill that master. */
 const DURABLE = ['appendonly yes', 'appendfsync always'];
 
-/** With these options a node's resident memory follows what it keeps, and not the garbage that V8 has yet to collect. */
-const SMALL_HEAP = [
-  '--max-old-space-size=256',
-  '--max-semi-space-size=8',
-  '--expose-gc',
-  `--import=${pathToFileURL(join(repositoryRoot, 'dist/test/interop/soak/processes/collect-garbage.js'))}`,
-];
-
 /** A process that a fault can hit. Its name is also that of its host. */
 export type Target = {
   readonly name: string;
@@ -66,6 +56,7 @@ export type SoakGround = {
   readonly servers: readonly Server[];
   readonly gateway: Gateway;
   readonly delay: SiteDelay;
+  readonly heaps: LiveHeaps;
 };
 
 const planner: GroundPlanner = async (_directory, sites) => ({
@@ -79,7 +70,7 @@ const planner: GroundPlanner = async (_directory, sites) => ({
   },
 });
 
-async function startRedisGround(sites: Sites): Promise<RedisGround> {
+async function startRedisGround(sites: Sites, heaps: LiveHeaps): Promise<RedisGround> {
   const machineFor = (site: string, name: string) => sites.host(site, name);
   const redis = await prepareRedis({
     layout: GROUPS,
@@ -87,7 +78,7 @@ async function startRedisGround(sites: Sites): Promise<RedisGround> {
     detectionMs: DETECTION_MS,
     redisConfig: [...DURABLE, `user ${CARELESS_USER.username} on >${CARELESS_USER.password} +@all`],
     machineFor,
-    tier: { machineFor, configuration: CONFIGURATION, processOptions: () => SMALL_HEAP },
+    tier: { machineFor, configuration: CONFIGURATION, processOptions: () => heaps.processOptions },
   });
   await declareConsumerGroup(redis.admin, CONSUMER_GROUP);
   await takenByLeader(
@@ -161,9 +152,10 @@ export async function withGround<Result>(
   work: (ground: SoakGround) => Promise<Result>,
 ): Promise<Result> {
   const closers: (() => Promise<void>)[] = [];
+  const heaps = new LiveHeaps();
   const started: RedisGround[] = [];
   const startTier: TierStarter = async (sites, directory) => {
-    const redis = await startRedisGround(sites);
+    const redis = await startRedisGround(sites, heaps);
     started.push(redis);
     closers.push(redis.close);
     return rocketmqTierOf(redis.tier, directory);
@@ -179,7 +171,16 @@ export async function withGround<Result>(
     await Promise.all([gateway.start(), declareSetTopics(redis, rocketmq)]);
     const delay = await delaySites(sites, USUAL_LATENCY);
     closers.push(delay.heal);
-    return await work({ sites, tier, redis, rocketmq, servers: serversOf(redis, rocketmq), gateway, delay });
+    return await work({
+      sites,
+      tier,
+      redis,
+      rocketmq,
+      servers: serversOf(redis, rocketmq),
+      gateway,
+      delay,
+      heaps,
+    });
   } finally {
     for (const close of closers.toReversed()) await close();
   }

@@ -237,26 +237,38 @@ describe('no loss', () => {
 
 describe('no leak', () => {
   const uses =
-    (figures: (minute: number) => Partial<ResourceSample>): Edit =>
+    (figures: (minute: number) => Partial<ResourceSample>, minutes = 60): Edit =>
     ({ resources }) => {
-      for (let minute = 0; minute <= 30; minute += 1)
+      for (let minute = 0; minute <= minutes; minute += 1)
         resources.push({
           atMs: minute * 60_000,
           node: 'pollux-a',
           pid: 1,
           residentMiB: 100,
+          liveHeapMiB: 50,
           openFiles: 50,
           ...figures(minute),
         });
     };
 
-  it('accepts memory that levels off, or that is collected', () => {
-    assert.deepEqual(brokenRules(uses((minute) => ({ residentMiB: 100 + 5 * Math.min(minute, 12) }))), []);
-    assert.deepEqual(brokenRules(uses((minute) => ({ residentMiB: 100 + minute * (minute % 3) }))), []);
+  it('accepts memory that levels off, or that is held only for a moment', () => {
+    assert.deepEqual(brokenRules(uses((minute) => ({ liveHeapMiB: 50 + Math.min(minute, 45) }))), []);
+    assert.deepEqual(brokenRules(uses((minute) => ({ liveHeapMiB: 50 + minute * (minute % 3) }))), []);
   });
 
-  it('objects to one more MiB or one more file each minute', () => {
-    assert.deepEqual(brokenRules(uses((minute) => ({ residentMiB: 100 + minute }))), ['no leak']);
+  it('says what it has not judged', () => {
+    const printed = (edit: Edit): string => reportOf(timelineWith(edit), []);
+    assert.match(printed(uses(() => ({}), 3)), /heap in MiB: not judged.*\n.*files: not judged/);
+    assert.match(
+      printed(uses(() => ({}), 30)),
+      /heap in MiB: not judged.* 50 minutes.*\n.*files: no steady growth/,
+    );
+    assert.match(printed(uses(() => ({ liveHeapMiB: null }))), /not judged, because a period has no sample/);
+    assert.doesNotMatch(printed(uses(() => ({}))), /not judged/);
+  });
+
+  it('objects to 128 KiB more of live heap, or one more file, each minute', () => {
+    assert.deepEqual(brokenRules(uses((minute) => ({ liveHeapMiB: 50 + minute / 8 }))), ['no leak']);
     assert.deepEqual(brokenRules(uses((minute) => ({ openFiles: 50 + minute }))), ['no leak']);
   });
 });

@@ -1,4 +1,6 @@
 /** Compares what the tier said with what its clients got. The verdict is a pure function of the timeline. */
+
+import { leakVerdictsOf } from './leaks.ts';
 import {
   type Fault,
   type Procedure,
@@ -29,12 +31,6 @@ const PROCEDURE_MS: Readonly<Record<Procedure['kind'], number>> = {
 };
 /** The loss of an IDC commits a few dozen entries. A command that is repeated without a pause commits far more. */
 const COMMITS = { most: 200, withinMs: 10_000 };
-const GROWTH = { warmUpMs: 300_000, shortestPeriodMs: 150_000, periods: 4 };
-/** The growth from each period to the next that counts as a leak. */
-const LEAKS = [
-  { figure: 'residentMiB', step: 5, unit: 'MiB of memory' },
-  { figure: 'openFiles', step: 3, unit: 'open files' },
-] as const;
 
 const lengthOf = ({ fromMs, untilMs }: Span): number => untilMs - fromMs;
 const instant = (atMs: number): Span => ({ fromMs: atMs, untilMs: atMs });
@@ -206,25 +202,10 @@ function losses(timeline: Timeline): Finding[] {
   });
 }
 
-/** Compares the minimum of each period, which neither garbage nor a burst of connections raises. */
-function leaksOfProcess(samples: readonly ResourceSample[]): Finding[] {
-  const first = samples[0];
-  const last = samples.at(-1);
-  if (first === undefined || last === undefined) return [];
-  const warmMs = first.atMs + GROWTH.warmUpMs;
-  const periodMs = (last.atMs - warmMs) / GROWTH.periods;
-  if (periodMs < GROWTH.shortestPeriodMs) return [];
-  const periods = Array.from({ length: GROWTH.periods }, (_, index) =>
-    samples.filter(({ atMs }) => Math.floor((atMs - warmMs) / periodMs) === index),
-  );
-  return LEAKS.flatMap(({ figure, step, unit }) => {
-    const minima = periods.map((period) => Math.min(...period.map((sample) => sample[figure])));
-    const keepsGrowing = minima.slice(1).every((value, index) => value - (minima[index] ?? 0) >= step);
-    return keepsGrowing
-      ? [{ ...instant(last.atMs), text: `${first.node} kept growing: ${minima.join(', ')} ${unit}` }]
-      : [];
-  });
-}
+const leaksOfProcess = (samples: readonly ResourceSample[]): Finding[] =>
+  leakVerdictsOf(samples)
+    .filter(({ isLeak }) => isLeak)
+    .map(({ text }) => ({ ...instant(samples.at(-1)?.atMs ?? 0), text }));
 
 /** The samples of each process that a node has had. */
 export function processesOf({ resources }: Timeline): ResourceSample[][] {

@@ -8,6 +8,7 @@ import type { StatusAnswer } from '../../../src/contract/status.ts';
 import { AdminClient } from '../../../src/sdk/admin-client.ts';
 import { eventually } from '../../support/eventually.ts';
 import { TOPIC, taken } from '../../support/ground.ts';
+import type { LiveHeaps } from '../../support/live-heaps.ts';
 import type { Tier, TierNode } from '../../support/tier.ts';
 import type { Recorder } from './recorder.ts';
 import type { Procedure, SeenAlert, StatusSample } from './timeline.ts';
@@ -15,6 +16,7 @@ import type { Procedure, SeenAlert, StatusSample } from './timeline.ts';
 const STATUS_PAUSE_MS = 1_000;
 const STATUS_TIMEOUT_MS = 2_000;
 const RESOURCE_PAUSE_MS = 5_000;
+const LIVE_HEAP_PAUSE_MS = 30_000;
 
 export type View = {
   readonly leader: TierNode;
@@ -74,7 +76,7 @@ function sampleOf(view: View, atMs: number, previous: StatusSample | undefined):
   };
 }
 
-function recordResources(node: TierNode, recorder: Recorder): void {
+function recordResources(node: TierNode, heaps: LiveHeaps, recorder: Recorder): void {
   if (!node.isRunning()) return;
   const pid = node.pid();
   const residentKiB = /^VmRSS:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))?.[1];
@@ -85,11 +87,16 @@ function recordResources(node: TierNode, recorder: Recorder): void {
     node: node.name,
     pid,
     residentMiB: Math.round(Number(residentKiB) / 1_024),
+    liveHeapMiB: heaps.takeMiB(pid),
     openFiles: readdirSync(`/proc/${pid}/fd`).length,
   });
 }
 
-export async function startObserver({ nodes, token }: Tier, recorder: Recorder): Promise<Observer> {
+export async function startObserver(
+  { nodes, token }: Tier,
+  heaps: LiveHeaps,
+  recorder: Recorder,
+): Promise<Observer> {
   const { statuses } = recorder.timeline;
   const askAll = (): Promise<View> => Promise.any(nodes.map((node) => viewAt(node, token)));
   let latest = await eventually('a leader answers', askAll);
@@ -101,8 +108,9 @@ export async function startObserver({ nodes, token }: Tier, recorder: Recorder):
     latest = view;
     statuses.push(sampleOf(view, recorder.now(), statuses.at(-1)));
   });
+  recorder.repeat(LIVE_HEAP_PAUSE_MS, () => heaps.request());
   recorder.repeat(RESOURCE_PAUSE_MS, () => {
-    for (const node of nodes) recordResources(node, recorder);
+    for (const node of nodes) recordResources(node, heaps, recorder);
   });
   return { view: () => latest };
 }

@@ -1,5 +1,6 @@
 /** What a soak run prints: its figures, and the timeline around each breach. */
 import { type Breach, lostWrites, outagesOf, processesOf } from './judge.ts';
+import { leakVerdictsOf } from './leaks.ts';
 import { type Note, type StatusSample, seconds, type Timeline, type Write } from './timeline.ts';
 
 const CONTEXT = { beforeMs: 45_000, afterMs: 10_000, leastLines: 40 };
@@ -87,6 +88,7 @@ function figuresOf(timeline: Timeline): string[] {
     const memory = shown.map(({ residentMiB }) => residentMiB).join(', ');
     const files = shown.map(({ openFiles }) => openFiles).join(', ');
     lines.push(`${node} over its longest uptime of ${seconds(lifeMs)}: ${memory} MiB; ${files} open files`);
+    lines.push(...leakVerdictsOf(samples).map(({ text }) => `leak check of ${text}`));
   }
   return lines;
 }

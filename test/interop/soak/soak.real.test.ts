@@ -21,7 +21,7 @@ const LOOK_EVERY_MS = 200;
 const variables = z
   .object({
     SOAK_SEED: z.coerce.number().int().nonnegative().default(1),
-    SOAK_MINUTES: z.coerce.number().min(1).max(MOST_MINUTES).default(30),
+    SOAK_MINUTES: z.coerce.number().min(1).max(MOST_MINUTES).default(60),
   })
   .parse(process.env);
 

@@ -87,7 +87,7 @@ export async function soak(
 ): Promise<Timeline> {
   const recorder = new Recorder(progress);
   try {
-    const observer = await startObserver(ground.tier, recorder);
+    const observer = await startObserver(ground.tier, ground.heaps, recorder);
     const witnesses = [
       startRedisWitnesses(ground, recorder, observer),
       startGatewayWitness(ground, recorder),

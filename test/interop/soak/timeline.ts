@@ -65,6 +65,8 @@ export type ResourceSample = {
   readonly node: string;
   readonly pid: number;
   readonly residentMiB: number;
+  /** Null if the node has not reported it since the last sample. */
+  readonly liveHeapMiB: number | null;
   readonly openFiles: number;
 };
 
