@@ -121,6 +121,7 @@ export class Gateway {
         }),
         onEvent: (event, caller) => {
           if ('code' in event && event.code === 'unauthorized') this.#callers.forget(caller);
+          if (event.type === 'sendRetried') this.#metrics.messages.inc({ event: 'retry' });
           options.onEvent(event);
         },
         checkToken: (token) => void this.#callers.ofToken(token),

@@ -6,7 +6,7 @@ import { FORWARD_PATH } from '../../src/gateway/operations.ts';
 import { GROUP, RETRY, STREAM } from '../sdk/consuming/member-stage.ts';
 import { json, startFakeNode } from '../sdk/fake-node.ts';
 import { eventually } from '../support/eventually.ts';
-import { type HttpAnswer, post } from '../support/gateway.ts';
+import { type HttpAnswer, post, retriesAt } from '../support/gateway.ts';
 import { OTHER, SHOP, startGatewayStage, VIEWER } from './stage.ts';
 
 const textOf = (answer: HttpAnswer): string => `${answer.status} ${JSON.stringify(answer.json)}`;
@@ -28,6 +28,17 @@ test('text, JSON and bytes come back as they were sent', async (t) => {
     assert.equal(await gateway.acknowledge(message), 200);
   }
   await redis.settled();
+});
+
+test('a send that the gateway repeats is counted in its metrics', async (t) => {
+  const { redis, open } = await startGatewayStage(t);
+  const { call, url } = await open();
+  assert.equal(await retriesAt(url), 0);
+  await redis.client.config('SET', 'min-replicas-to-write', 1);
+  const sending = call('send', { body: 'x' });
+  await eventually('a retry is counted', async () => (await retriesAt(url)) > 0);
+  await redis.client.config('SET', 'min-replicas-to-write', 0);
+  await sending;
 });
 
 test('a batch with an oversized message is refused as a whole, and names that message', async (t) => {

@@ -41,3 +41,9 @@ export async function receive(
     ? OPERATIONS.receive.answer.parse(json).messages
     : new Promise((resolve) => setTimeout(resolve, 200, []));
 }
+
+/** How often the gateway's producers have sent a message again. */
+export async function retriesAt(url: string): Promise<number> {
+  const metrics = await (await fetch(`${url}/metrics`)).text();
+  return Number(/^pollux_gateway_messages_total\{event="retry"\} (\d+)$/m.exec(metrics)?.[1] ?? 0);
+}

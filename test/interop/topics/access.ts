@@ -1,7 +1,7 @@
 /** The two ways to a topic, the SDK and the gateway, behind one interface. */
 import { z } from 'zod';
 import { Consumer, Producer } from '../../../src/sdk/index.ts';
-import { post, receive } from '../../support/gateway.ts';
+import { post, receive, retriesAt } from '../../support/gateway.ts';
 import type { Ground } from './ground.ts';
 import { clientOf } from './kafka/reader.ts';
 
@@ -26,6 +26,8 @@ export type Access = {
   readonly name: 'sdk' | 'gateway' | 'image';
   /** For each letter `acknowledged`, `unknown`, or the code of its refusal. */
   send(topic: string, letters: readonly Letter[]): Promise<string[]>;
+  /** How often the producer has sent a message again, on any topic. */
+  retries(): Promise<number>;
   /** Reads as the consumer group that has the topic's name. Returns what stops that. */
   consume(topic: string, handler: (got: Got) => void, tags?: readonly string[]): () => Promise<unknown>;
   close(): Promise<void>;
@@ -37,9 +39,17 @@ const wordsOf = (outcomes: unknown): string[] =>
 
 export function sdkAccess(ground: Ground, cluster = 'default'): Access {
   const client = { ...clientOf(ground), cluster };
-  const producer = new Producer({ ...client, sendTimeoutMs: 30_000 });
+  let retries = 0;
+  const producer = new Producer({
+    ...client,
+    sendTimeoutMs: 30_000,
+    onEvent: ({ type }) => {
+      if (type === 'sendRetried') retries += 1;
+    },
+  });
   return {
     name: 'sdk',
+    retries: async () => retries,
     send: async (topic, letters) => wordsOf(await producer.sendBatch(topic, letters)),
     consume: (topic, handler, tags) => {
       const consumer = new Consumer({
@@ -59,6 +69,7 @@ export function sdkAccess(ground: Ground, cluster = 'default'): Access {
 export function gatewayAccess(url: string, token: string): Access {
   return {
     name: 'gateway',
+    retries: () => retriesAt(url),
     send: async (topic, letters) => {
       const messages = letters.map(({ body, ...rest }) => ({ ...rest, bodyBase64: body.toString('base64') }));
       return wordsOf(

@@ -8,6 +8,7 @@ import { repeatOn } from '../../support/repeat-on.ts';
 import { COLD_BROKER } from '../conditions.ts';
 import type { Access, Got, Letter } from './access.ts';
 import { type Ground, type Kind, PLACES } from './ground.ts';
+import { checkOrderOfKey, failuresOf } from './key-order.ts';
 
 const PATIENCE_MS = 120_000;
 const DELAY_MS = 4_000;
@@ -50,8 +51,7 @@ export class Stage {
     this.#stops = [this.plain, this.ordered].map((topic) =>
       this.access.consume(topic, (got) => {
         this.got.push({ ...got, atMs: performance.now() });
-        if (got.attempt <= Number(/fails-(\d+)$/.exec(got.id)?.[1] ?? 0))
-          throw new Error('the handler fails on purpose');
+        if (got.attempt <= failuresOf(got.id)) throw new Error('the handler fails on purpose');
       }),
     );
   }
@@ -119,25 +119,8 @@ async function isIntact(stage: Stage): Promise<void> {
       );
 }
 
-/** The third message of each key fails more often than the group allows, and its key has to wait for it. */
-async function keepsOrder(stage: Stage): Promise<void> {
-  const idsOf = (key: string): string[] =>
-    Array.from({ length: 8 }, (_, nth) => `order-${key}-${nth}${nth === 2 ? '-fails-4' : ''}`);
-  const keys = ['a', 'b', 'c'];
-  for (const key of keys)
-    await stage.send(
-      stage.ordered,
-      idsOf(key).map((id) => ({ id, key, body: Buffer.from('x') })),
-    );
-  for (const key of keys) {
-    const expected = idsOf(key).flatMap((id, nth) => (nth === 2 ? [id, id, id, id, id] : id));
-    const got = await stage.await(`order-${key}`, expected.length);
-    // If the broker's answer was late, the producer has sent the batch again. That copy follows the first one.
-    assert.deepEqual(
-      got.slice(0, expected.length).map(({ id }) => id),
-      expected,
-    );
-  }
+async function keepsOrder({ access, ordered, got }: Stage): Promise<void> {
+  await Promise.all(['a', 'b', 'c'].map((key) => checkOrderOfKey(access, ordered, key, got)));
 }
 
 async function makesDeadLetters(stage: Stage): Promise<void> {
