@@ -8,9 +8,9 @@ usage() {
   cat <<'END'
 usage: deploy/test.sh [--all] [--long [PART...]]
 
-  without an option  Run it before each commit: the source's types, style, the unit tests, and a real tier that loses a node,
-                     its master and an IDC under traffic. It needs Node.js and redis-server, and no root. At its end it names
-                     the tests that this machine cannot run, and what they need.
+  without an option  Run it before each commit: the source's types, style, the quick unit tests, and a real tier that loses a
+                     node, its master and an IDC under traffic. It needs Node.js and redis-server, and no root. At its end it
+                     says what only --all runs, and names the tests that this machine cannot run.
   --all              What continuous integration runs, up to 60 minutes, as root on Debian 12: each promise of the README with
                      real processes, and with third-party clients and brokers. Installs chromium, strace, tcpdump, systemd,
                      libfaketime, python3-redis, a JDK and Maven. Fetches Prometheus, Alertmanager, HAProxy, Helm and Valkey 8
@@ -49,8 +49,8 @@ usage: deploy/test.sh [--all] [--long [PART...]]
 
 'npm test -- FILE' runs one test file of any kind.
 
-A run goes on after a failed step. It ends with the slowest test files, the time of each step, and 'everything passed',
-or with the failed steps and status 1.
+A run goes on after a failed step. It ends with the time of each step and 'everything passed', or with the failed steps
+and status 1. The longer runs also list their slowest test files.
 END
 }
 
@@ -91,6 +91,8 @@ for word in "$@"; do
   esac
 done
 if $long && [ ${#named[@]} = 0 ]; then named=("${known_parts[@]}"); fi
+short=true
+if $all || [ ${#named[@]} != 0 ]; then short=false; fi
 
 scratch=$(mktemp -d)
 # Some tests start the unpacked server as another user.
@@ -181,14 +183,32 @@ slow_checks() {
 
 computing_tests() { try 'the core, and simulations with few seeds' tests --run all --group computing --serial; }
 
+# The real tier mostly waits, so the steps that only compute run beside it.
 run_short() {
-  in_background 0 quick_checks
-  try 'unit tests' tests --run short --group unit
+  in_background 10 quick_checks
   in_background 19 short_computing_tests
   try 'a real tier under faults' tests --run short --group real
+  try 'quick unit tests' tests --run short --group unit
 }
 
-short_computing_tests() { try 'unit tests of the core' tests --run short --group computing; }
+short_computing_tests() { try 'quick unit tests of the core' tests --run short --group computing; }
+
+sum_up_short_run() {
+  awk '
+    /^[0-9]+ passed, [0-9]+ failed in / { passed += $1; failed += $3; files += $6 }
+    /^skipped: [0-9]+ of the files; .* --all$/ { others += $2 }
+    END {
+      printf "\n%d tests passed and %d failed, in %d files.\n", passed, failed, files
+      printf "Only deploy/test.sh --all runs the other checks, and %d more files:\n", others
+    }' "$scratch/printed"
+  cat <<'END'
+  - the types of the tests, the import rules, and the search for unused code
+  - the slower unit tests, such as those with processes, sockets, random cases or simulated tiers
+  - the other tests on real nodes: faults, the console, Sentinel clients, Valkey, RocketMQ and Kafka
+'npm test -- FOLDER' runs all tests of the folder that you have changed. --help describes --long.
+
+END
+}
 
 run_all() {
   in_background 0 source_types
@@ -303,12 +323,12 @@ want_tool openssl openssl
 want_tool curl curl
 want_tool ip iproute2
 want_tool nft nftables
-if $all || [ ${#named[@]} != 0 ]; then need_tools_of_longer_runs; fi
+$short || need_tools_of_longer_runs
 build
 
 if $all; then
   run_all
-elif [ ${#named[@]} = 0 ]; then
+elif $short; then
   run_short
 fi
 if has planted-bugs "${named[@]}"; then
@@ -319,8 +339,10 @@ for part in "${known_parts[@]}"; do
 done
 await_background
 
-say 'the slowest test files'
-sed -n 's/^slow: //p' "$scratch/printed" | sort -rn | sed -n 1,15p >&2
+if ! $short; then
+  say 'the slowest test files'
+  sed -n 's/^slow: //p' "$scratch/printed" | sort -rn | sed -n 1,15p >&2
+fi
 if grep -qE '^(repeats|LEFT OUT): ' "$scratch/printed"; then
   say 'what was repeated or left out'
   grep -E '^(repeats|LEFT OUT): ' "$scratch/printed" >&2
@@ -331,6 +353,7 @@ if [ -s "$scratch/failures" ]; then
 fi
 say 'the steps'
 cat "$scratch/times" >&2
+if $short; then sum_up_short_run >&2; fi
 [ ! -s "$scratch/failed" ] || fail "$(paste -sd ';' "$scratch/failed" | sed 's/;/; /g')"
 if grep -q 'LEFT OUT' "$scratch/times" || grep -q '^LEFT OUT: ' "$scratch/printed"; then
   say 'nothing failed, but tests were left out'

@@ -67,7 +67,7 @@ for (const file of named) {
   const text = readFileSync(path.join(root, file), 'utf8');
   const group = groupOf(file, text);
   if (options.group !== undefined && options.group !== group) continue;
-  if (run !== undefined && !isInRun(run, file, text)) {
+  if (run !== undefined && !isInRun(run, file, text, root)) {
     if (run === 'short' || run === 'all') tally.skipFile(whySkipped(text));
   } else if (lacksOpenssl(file, text)) {
     tally.leaveOut(file, 'it needs openssl');

@@ -52,6 +52,17 @@ test('a new file is in --all, and a new unit test in the short run too', () => {
   assert.deepEqual(runsOf('test/core/new.test.ts', ''), ['short', 'all']);
 });
 
+test('the short run leaves a unit test to --all if it imports something slow, also through a helper', () => {
+  const runsWith = (line: string): string[] => runsOf('test/core/new.test.ts', line);
+  assert.deepEqual(runsWith("import fc from 'fast-check';"), ['all']);
+  assert.deepEqual(runsWith("import {\n  GroupTier,\n} from './failover/redis/adopted-group.ts';"), ['all']);
+  assert.deepEqual(runsWith("import type { GroupTier } from './failover/redis/adopted-group.ts';"), [
+    'short',
+    'all',
+  ]);
+  assert.deepEqual(runsWith("import { Ledger } from './state/ledger.ts';"), ['short', 'all']);
+});
+
 test('a test that tries few cases in --all tries all of them in --long', () => {
   const withCases = files.filter((file) => /\bcases\([\d_]+, /.test(textOf(file)));
   assert.notEqual(withCases.length, 0);

@@ -1,10 +1,12 @@
 /**
  * Which test files belong to which run of `deploy/test.sh`. Every file is in `--all` unless it is marked as long
- * (`support/long.ts`). A unit test that is named nowhere here is in the short run as well.
+ * (`support/long.ts`). A quick unit test (`quick-files.ts`) is in the short run as well.
  */
 
 import { spawnSync } from 'node:child_process';
 import { LONG_PARTS, type LongPart, longReason } from '../support/long.ts';
+import { repositoryRoot } from '../support/repository.ts';
+import { isQuick } from './quick-files.ts';
 import { groupOf } from './test-group.ts';
 
 /** `all-on-valkey` is a step of `--all`. */
@@ -15,38 +17,6 @@ const real = (...names: readonly string[]): readonly string[] =>
   names.map((name) => `test/real/${name}.test.ts`);
 
 const SHORT_REAL = real('promises');
-
-/** The slowest unit tests: they start many processes, work at the limits of the state, or damage files byte by byte. */
-const UNIT_NOT_IN_SHORT = [
-  'test/access/every-endpoint.test.ts',
-  'test/cli/interruption.test.ts',
-  'test/core/state/rocketmq/broker-set-snapshot.test.ts',
-  'test/core/state/snapshot.test.ts',
-  'test/core/what-if/broker-sets.test.ts',
-  'test/core/what-if/forecast.test.ts',
-  'test/disks/file-damage.test.ts',
-  'test/platform/disk-log/disk-log-damage.test.ts',
-  'test/platform/disk-log/table-checksums.test.ts',
-  'test/rocketmq/wire/frames-fuzz.test.ts',
-  'test/sentinel/listener-fuzz.test.ts',
-];
-
-/** These simulate whole tiers, which also takes too long for the short run. */
-const SIMULATIONS = [
-  'test/core/failover/redis/detection/records.test.ts',
-  'test/core/failover/redis/rotations/rotation-driver.test.ts',
-  'test/core/failover/redis/site-moves/set-moves.test.ts',
-  'test/core/failover/redis/site-moves/site-moves.test.ts',
-  'test/core/node/alert-sharing.test.ts',
-  'test/core/node/node-loop.test.ts',
-  'test/core/state/rocketmq/broker-set-state-walk.test.ts',
-  'test/house-rules/map.test.ts',
-  'test/simulation/failover-lives.test.ts',
-  'test/core/failover/rocketmq/broker-sets-lives.test.ts',
-  'test/simulation/lives.test.ts',
-  'test/simulation/power-cuts.test.ts',
-  'test/simulation/what-if.test.ts',
-];
 
 /** These say what a server does, or fail a group over and upgrade it. `--all` runs them on Valkey. */
 const ON_BOTH_SERVERS = real('append-only-files', 'redis-facts', 'redis-model', 'server-versions');
@@ -94,13 +64,7 @@ const NOT_ABOUT_SERVERS = real(
 );
 
 /** Every file that is named above. */
-export const NAMED_FILES: readonly string[] = [
-  SHORT_REAL,
-  UNIT_NOT_IN_SHORT,
-  SIMULATIONS,
-  ON_BOTH_SERVERS,
-  NOT_ABOUT_SERVERS,
-].flat();
+export const NAMED_FILES: readonly string[] = [SHORT_REAL, ON_BOTH_SERVERS, NOT_ABOUT_SERVERS].flat();
 
 const isAboutServers = (file: string, text: string): boolean =>
   /support\/(redis-server|redis-group|ground)\.ts'/.test(text) &&
@@ -119,11 +83,11 @@ const hasTestsOf = (part: LongPart, text: string): boolean =>
   partOfWholeFile(text) === part || text.includes(`long('${part}')`);
 
 /** Whether the test file with this path and this source text belongs to the run. */
-export function isInRun(run: Run, file: string, text: string): boolean {
+export function isInRun(run: Run, file: string, text: string, root = repositoryRoot): boolean {
   switch (run) {
     case 'short':
       if (groupOf(file, text) === 'real') return SHORT_REAL.includes(file);
-      return isInRun('all', file, text) && !UNIT_NOT_IN_SHORT.includes(file) && !SIMULATIONS.includes(file);
+      return isInRun('all', file, text) && isQuick(root, file, text);
     case 'all':
       return partOfWholeFile(text) === undefined && !ONLY_ON_VALKEY.includes(file);
     case 'all-on-valkey':
