@@ -123,7 +123,7 @@ testRows(
       mixtureRow(release, 'rocksdb'),
     ]),
     ...['5.1.4', '5.2.0', '5.3.3'].map((release) => mixtureRow(release, 'plain')),
-    refusalRow('release', '5.1.3', {}, 'does not fit RocketMQ 5.1.3'),
+    refusalRow('release', '5.1.1', {}, 'does not fit RocketMQ 5.1.1'),
     refusalRow('setting', '5.5.0', { allAckInSyncStateSet: false }, 'needs allAckInSyncStateSet=true'),
   ],
   () => long('rocketmq'),
