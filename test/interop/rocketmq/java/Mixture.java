@@ -22,9 +22,9 @@ import org.apache.rocketmq.common.message.MessageExt;
 final class Mixture implements TransactionListener {
   /** These kinds have one thread each, which pauses between its sends. The threads of the kind "plain" never pause. */
   private static final List<String> PACED_KINDS = List.of("batch", "transaction", "checked", "timer", "delayed");
-  private static final int PLAIN_THREADS = 8;
+  private static final int BUSY_THREADS = 8;
   private static final long PAUSE_MS = 50;
-  private static final int BATCH_SIZE = 10;
+  private static final int BATCH_SIZE = 20;
   private static final byte[] BODY = new byte[256];
   private static Mixture running;
 
@@ -38,16 +38,18 @@ final class Mixture implements TransactionListener {
   private final Map<String, Set<Long>> handled = new ConcurrentHashMap<>();
   private volatile boolean isStopped;
 
-  private Mixture(String nameServers, String topic) throws Exception {
+  /** For the highest rate, a flood has only batches that never pause, and only the push consumer. */
+  private Mixture(String nameServers, String topic, boolean isFlood) throws Exception {
     this.topic = topic;
     producer.setNamesrvAddr(nameServers);
     Periods.applyTo(producer);
     producer.setTransactionListener(this);
     producer.start();
     consume(nameServers, "push");
+    for (int thread = 0; thread < BUSY_THREADS; thread++) startSender(isFlood ? "batch" : "plain", 0);
+    if (isFlood) return;
     consume(nameServers, "pop");
     for (String kind : PACED_KINDS) startSender(kind, PAUSE_MS);
-    for (int thread = 0; thread < PLAIN_THREADS; thread++) startSender("plain", 0);
   }
 
   /** The group "pop" lets the broker assign its queues, which needs defaultMessageRequestMode=POP there. */
@@ -144,7 +146,7 @@ final class Mixture implements TransactionListener {
   static String perform(String nameServers, String[] of) throws Exception {
     switch (of[0]) {
       case "start":
-        running = new Mixture(nameServers, of[1]);
+        running = new Mixture(nameServers, of[1], of[2].equals("flood"));
         return "null";
       case "counts":
         return running.counts();

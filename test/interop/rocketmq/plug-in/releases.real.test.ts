@@ -12,7 +12,7 @@ import { everythingSigned } from '../rows/secured.ts';
 /** Every broker has a topic with the name of its set. */
 const SET = 'set-a';
 /** How many messages of each kind get SEND_OK between two faults. */
-const MESSAGES_PER_STEP = 20;
+const MESSAGES_PER_STEP = { mixture: 20, flood: 40_000 } as const;
 const countsSchema = z.record(z.string(), z.int());
 
 const FEATURES = {
@@ -36,7 +36,7 @@ const pairOf = (release: string, settings: Settings): SetPlan => ({
   settings,
 });
 
-type Variant = 'plain' | 'acl' | 'rocksdb';
+type Variant = 'plain' | 'acl' | 'rocksdb' | 'flood';
 
 async function planOf(release: string, variant: Variant, directory: string): Promise<GroundPlan> {
   await resolveVersion(release);
@@ -49,7 +49,8 @@ async function planOf(release: string, variant: Variant, directory: string): Pro
   };
 }
 
-async function mixedFaults(ground: RocketmqGround, findings: Findings): Promise<void> {
+async function mixedFaults(ground: RocketmqGround, findings: Findings, variant: Variant): Promise<void> {
+  const traffic = variant === 'flood' ? 'flood' : 'mixture';
   const agent = ground.agents[CLIENT_IDC];
   const first = must(ground.brokers[0], 'the set has two brokers');
   const second = must(ground.brokers[1], 'the set has two brokers');
@@ -58,12 +59,12 @@ async function mixedFaults(ground: RocketmqGround, findings: Findings): Promise<
     const before = await counts();
     await eventually(`every kind of message gets SEND_OK ${when}`, async () =>
       Object.entries(await counts()).every(
-        ([kind, count]) => count >= (before[kind] ?? 0) + MESSAGES_PER_STEP,
+        ([kind, count]) => count >= (before[kind] ?? 0) + MESSAGES_PER_STEP[traffic],
       ),
     );
     findings.progress(`${first.place.release} takes every kind of message ${when}`);
   };
-  await agent.ask('mixture', 'start', SET);
+  await agent.ask('mixture', 'start', SET, traffic);
   await sendsGoOn('at the start');
 
   // The clients still reach the old master, which thus gets a tail to truncate.
@@ -77,14 +78,20 @@ async function mixedFaults(ground: RocketmqGround, findings: Findings): Promise<
   await ground.sites.heal();
   await ground.whole();
   findings.figure('the old master rejoined after', Date.now() - healedMs, 'ms');
+  const wholeMs = Date.now();
   await sendsGoOn('after the cut');
+  if (traffic === 'flood')
+    findings.figure(
+      'messages a second',
+      Math.round((1_000 * MESSAGES_PER_STEP.flood) / (Date.now() - wholeMs)),
+    );
 
   await ground.whole();
   await second.kill();
   await sendsGoOn('after a kill');
   await agent.ask('mixture', 'stop');
   let missing: string[] = [];
-  await eventually('both groups have handled every message with SEND_OK', async () => {
+  await eventually('each group has handled every message with SEND_OK', async () => {
     missing = z.array(z.string()).parse(await agent.ask('mixture', 'missing'));
     return missing.length === 0;
   }).catch((error: unknown) => findings.wrong.push(String(error), ...missing));
@@ -93,11 +100,11 @@ async function mixedFaults(ground: RocketmqGround, findings: Findings): Promise<
 
 const mixtureRow = (release: string, variant: Variant): Row => ({
   name: `plug-in-${release}-${variant}`,
-  what: 'a flood, batches, transactions, timers and delays all reach push and POP consumers through two failovers',
+  what: 'every message with SEND_OK reaches its handlers through two failovers',
   at: 'pollux',
   alone: true,
   ground: (directory) => planOf(release, variant, directory),
-  run: mixedFaults,
+  run: (ground, findings) => mixedFaults(ground, findings, variant),
 });
 
 const refusalRow = (name: string, release: string, settings: Settings, message: string): Row => ({
@@ -121,9 +128,11 @@ testRows(
     ...['5.4.0', '5.5.0', '5.5.1'].flatMap((release) => [
       mixtureRow(release, 'acl'),
       mixtureRow(release, 'rocksdb'),
+      mixtureRow(release, 'flood'),
     ]),
-    ...['5.1.4', '5.2.0', '5.3.3'].map((release) => mixtureRow(release, 'plain')),
+    ...['5.1.4', '5.2.0'].map((release) => mixtureRow(release, 'plain')),
     refusalRow('release', '5.1.1', {}, 'does not fit RocketMQ 5.1.1'),
+    refusalRow('faulty-release', '5.3.3', {}, 'does not fit RocketMQ 5.3.3'),
     refusalRow('setting', '5.5.0', { allAckInSyncStateSet: false }, 'needs allAckInSyncStateSet=true'),
   ],
   () => long('rocketmq'),

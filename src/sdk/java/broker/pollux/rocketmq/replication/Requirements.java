@@ -13,11 +13,14 @@ final class Requirements {
   /** The plug-in relies on the order of calls inside the broker, so each new minor release has to be read and tested. */
   private static final Pattern RELEASES = Pattern.compile("5\\.1\\.4|5\\.[2-5]\\.\\d+");
   private static final String RELEASES_TEXT = "5.1.4 to 5.5";
+  /** Their dispatcher never stops while the log has unconfirmed messages, and truncation waits for it. */
+  private static final Pattern FAULTY_RELEASES = Pattern.compile("5\\.3\\.[23]");
 
   private Requirements() {}
 
   static void checkRelease() {
     if (!RELEASES.matcher(release()).matches()) throw unfitRelease("this jar is made for " + RELEASES_TEXT);
+    if (FAULTY_RELEASES.matcher(release()).matches()) throw unfitRelease("a replaced master hangs in this release");
     checkOverrides(ConsentHAService.class);
     checkOverrides(CompleteEpochFile.class);
     checkOverrides(FencingReplicasManager.class);
@@ -63,7 +66,7 @@ final class Requirements {
 
   static IllegalStateException unfitRelease(String cause) {
     return refusal(
-        "does not fit RocketMQ " + release() + ": " + cause + ". Use a jar of pollux that supports this release, "
+        "does not fit RocketMQ " + release() + ": " + cause + ". Run a release that this jar supports, "
             + "or remove the plug-in from messageStorePlugIn and do without its protection.");
   }
 
