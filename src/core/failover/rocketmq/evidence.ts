@@ -248,8 +248,10 @@ export function suspectBroker(input: SuspectInput): BrokerSuspicion {
   const watchedMs = now.monotonicMs - input.watchingSinceMs;
   if (watchedMs < graceMs)
     return { kind: 'abstain', detail: `listening for ${Math.round(watchedMs)} ms only` };
-  // A closed connection justifies a confirmation at once, even if other nodes had contact just before.
-  if (own !== null && own.closedAtMs !== null) {
+  // A closed connection justifies a confirmation at once, even if other nodes had contact just before. A much later
+  // contact outweighs it: the leader would otherwise depose the broker, and elect it again by that very contact.
+  const lastElsewhereMs = elsewhereAtMs ?? Number.NEGATIVE_INFINITY;
+  if (own !== null && own.closedAtMs !== null && lastElsewhereMs < own.closedAtMs + graceMs) {
     const silentMs = Math.round(now.monotonicMs - own.heardAtMs);
     return {
       kind: 'suspect',

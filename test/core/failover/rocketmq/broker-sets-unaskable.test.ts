@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { registration, version } from '../../state/broker-set-fixture.ts';
 import { CLUSTER, NAME } from './broker-signs.ts';
-import { BrokerTier, IDC_A, IDC_B } from './broker-tier.ts';
+import { BrokerTier, IDC_A, IDC_B, NODES } from './broker-tier.ts';
 import { type FakeBroker, OBSTACLES } from './fake-brokers.ts';
 
 const SITES = [IDC_A, IDC_A, IDC_B] as const;
@@ -169,4 +169,18 @@ test('a broker that refuses its role is told ever more rarely, and no more once 
   );
   world.run(1_000);
   assert.ok(lastRecord(world).steps.some(({ detail }) => detail.startsWith('broker 3 could not be told')));
+});
+
+test('a returning master that only one follower hears is elected once', () => {
+  const world = behind(OBSTACLES.ranges);
+  for (const { id } of world.brokers) world.kill(id);
+  world.run(15_000);
+  const { masterEpoch } = world.set;
+  const follower = world.tier.follower();
+  for (const node of NODES) if (node !== follower) world.broker(1).unreachableFrom.add(node);
+  world.broker(1).restart();
+  // Endless elections take no simulated time, so they have to be caught while they happen.
+  world.tier.onSend = () => assert.ok(world.set.masterEpoch <= masterEpoch + 1, 'elected again');
+  world.run(10_000);
+  assert.equal(world.set.master, 1);
 });
