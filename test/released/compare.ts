@@ -10,6 +10,12 @@ export const isFields = (value: unknown): value is Fields =>
 /** Ends a list that had more entries one time than the other. */
 const MORE = '(more)';
 
+/**
+ * The list of what still needs an evacuated IDC may gain entries at its end. Releases up to 0.4.0 overlooked the masters
+ * of broker sets that use pollux only as their name server.
+ */
+const GROWING_LIST = '.neededBy';
+
 /** Served, but another value is no break: places of the log and of the process, results of probes, and words that explain. */
 const FREE = new Set([
   'term',
@@ -66,7 +72,8 @@ export function differences(then: unknown, now: unknown, where: string): string[
   if (Array.isArray(then) && Array.isArray(now)) {
     const isOpen = then.at(-1) === MORE;
     const kept = isOpen ? then.slice(0, -1) : then;
-    if (isOpen ? now.length < kept.length : now.length !== kept.length)
+    const mayGrow = isOpen || where.endsWith(GROWING_LIST);
+    if (mayGrow ? now.length < kept.length : now.length !== kept.length)
       return [`${where} has ${now.length} entries, and had ${kept.length}`];
     return kept.flatMap((value, position) => differences(value, now[position], `${where}[${position}]`));
   }

@@ -7,6 +7,8 @@ import { planChange } from '../../../src/core/promotion/sync-set-change.ts';
 import { ruleOfMembers, timeFenceOf } from '../../../src/core/promotion/write-rule.ts';
 import { createMetadata } from '../../../src/core/state/apply.ts';
 import type { BrokerGroup, Replica } from '../../../src/core/state/state.ts';
+import { registration } from '../state/broker-set-fixture.ts';
+import { Ledger } from '../state/ledger.ts';
 import { away, changeInput, detached, following } from './change-fixture.ts';
 import { A2, B1, B2, group, memberOf, processOf, SITE_A, SITE_B, subsets, syncSet } from './group-fixture.ts';
 
@@ -99,4 +101,13 @@ test('an IDC is needed by the leader, the majority of nodes, a sync set and a re
     { name: 'backup', role: 'stream', address: null, sealedPassword: null, sealedOrigin: null },
   ] as const;
   assert.match(needs({ syncSets: [syncSet([B1], 1)], readers }), /reader backup has no other slave/);
+});
+
+test('an IDC is needed by a RocketMQ master whose controller is not pollux', () => {
+  const { store } = new Ledger().accept(registration(1, { site: SITE_A }));
+  const seen = { leader: null, isConnected: () => true, reportOf: () => null, isBrokerUp: () => true };
+  const needs = (idc: typeof SITE_A): string =>
+    [...needsOfIdc(store, idc, seen)].flatMap((need) => need?.message ?? []).join('\n');
+  assert.match(needs(SITE_A), /its master 10\.0\.0\.1:10911 is in idc-a, and pollux is not its controller/);
+  assert.doesNotMatch(needs(SITE_B), /not its controller/);
 });
