@@ -3,8 +3,9 @@
  * takes writes.
  */
 
-import { type Alert, isNamed, isTrouble, mostSevere } from '../core/alerts/board.ts';
+import { type Alert, isTrouble, mostSevere } from '../core/alerts/board.ts';
 import { lostIdcsIn } from '../core/alerts/consequences.ts';
+import { isOutage } from '../core/alerts/outages.ts';
 import { ALERT_CODES } from '../core/alerts/released.ts';
 import { ownerOfAlerts } from '../core/applications/alert-owners.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
@@ -152,9 +153,7 @@ function* setWrites(
     pushTo(byGroup, groupKey(server.cluster, server.group), server);
     yield VALUE_WORK_BYTES;
   }
-  const refusing = new Set(
-    alerts.filter((alert) => isNamed(alert, 'shortage', 'masterFull')).map(({ subject }) => subject.group),
-  );
+  const stopped = new Set(alerts.filter(isOutage).map(({ subject }) => subject.group));
   for (const name of WRITE_GAUGES) measures.clear(name);
   for (const group of [...nodeApi.state().groups.values()]) {
     yield VALUE_WORK_BYTES;
@@ -162,7 +161,9 @@ function* setWrites(
     const own = byGroup.get(group.key) ?? [];
     const isActive = group.phase.kind === 'active' && group.master !== null && !isMasterGone(own);
     measures.set('pollux_group_active', labels, Number(isActive));
-    measures.set('pollux_group_blocked', labels, Number(refusing.has(group.key) || isBlocked(group, own)));
+    // A group without a master does not count as blocked too, so that one outage fires one rule.
+    const isRefusing = isActive && stopped.has(group.key);
+    measures.set('pollux_group_blocked', labels, Number(isRefusing || isBlocked(group, own)));
   }
   const { brokerSets, namedSets } = nodeApi.state();
   const registering = [...namedSets.values()].filter(({ name }) => !brokerSets.has(name));
@@ -170,11 +171,8 @@ function* setWrites(
     yield VALUE_WORK_BYTES;
     const key = groupKey(set.cluster, set.name);
     const hasMaster = 'master' in set ? set.master !== null : set.addresses.has(0);
-    measures.set(
-      'pollux_broker_set_mastered',
-      { broker_set: key },
-      Number(hasMaster && !isMasterGone(byGroup.get(key) ?? [])),
-    );
-    measures.set('pollux_broker_set_blocked', { broker_set: key }, Number(refusing.has(key)));
+    const isMastered = hasMaster && !isMasterGone(byGroup.get(key) ?? []);
+    measures.set('pollux_broker_set_mastered', { broker_set: key }, Number(isMastered));
+    measures.set('pollux_broker_set_blocked', { broker_set: key }, Number(isMastered && stopped.has(key)));
   }
 }

@@ -21,6 +21,8 @@ export type Severity = (typeof SEVERITIES)[number];
 
 export type AlertEntry = {
   readonly severity: Severity;
+  /** The alert says that its group or broker set takes no writes. Such an alert is critical. */
+  readonly stopsWrites?: true;
   readonly subjects: readonly SubjectKind[];
   /** One statement without a full stop. The console uses it as a title. */
   readonly meaning: string;
@@ -50,6 +52,7 @@ export const ALERTS = {
   // Masters and failovers.
   unprovable: {
     severity: 'critical',
+    stopsWrites: true,
     subjects: ['group', 'brokerSet'],
     meaning: 'A failover is blocked, because no slave is proven to have every acknowledged write',
     remedy:
@@ -59,6 +62,7 @@ export const ALERTS = {
   },
   masterless: {
     severity: 'critical',
+    stopsWrites: true,
     subjects: ['brokerSet'],
     meaning: 'The broker set has no master',
     remedy:
@@ -68,6 +72,7 @@ export const ALERTS = {
   },
   automaticStopped: {
     severity: 'critical',
+    stopsWrites: true,
     subjects: ['group', 'brokerSet'],
     meaning: 'A failover is needed, but an operator has paused automation',
     remedy:
@@ -77,6 +82,7 @@ export const ALERTS = {
   },
   coolingDown: {
     severity: 'critical',
+    stopsWrites: true,
     subjects: ['group', 'brokerSet'],
     meaning: 'The master does not answer, but the cool-down after the last failover delays the next one',
     remedy:
@@ -86,6 +92,7 @@ export const ALERTS = {
   },
   wouldHave: {
     severity: 'critical',
+    stopsWrites: true,
     subjects: ['group'],
     meaning: 'The master of a watch-only group is dead',
     remedy:
@@ -95,6 +102,7 @@ export const ALERTS = {
   },
   shortage: {
     severity: 'critical',
+    stopsWrites: true,
     subjects: ['group', 'brokerSet'],
     meaning: 'Too few slaves are left to acknowledge writes',
     remedy:
@@ -105,6 +113,7 @@ export const ALERTS = {
   },
   tooFewInSync: {
     severity: 'critical',
+    stopsWrites: true,
     subjects: ['brokerSet'],
     meaning: 'The master refuses writes, because fewer brokers are in sync than its minInSyncReplicas',
     remedy:
@@ -113,6 +122,7 @@ export const ALERTS = {
   },
   noRemoteMember: {
     severity: 'critical',
+    stopsWrites: true,
     subjects: ['brokerSet'],
     meaning:
       'The master refuses writes, because no broker of another IDC is in sync and the set blocks on shortage',
@@ -122,6 +132,7 @@ export const ALERTS = {
   },
   masterRefuses: {
     severity: 'critical',
+    stopsWrites: true,
     subjects: ['group', 'brokerSet'],
     meaning: 'The master answers, but refuses messages',
     remedy:
@@ -131,6 +142,7 @@ export const ALERTS = {
   },
   masterBusy: {
     severity: 'critical',
+    stopsWrites: true,
     subjects: ['group'],
     meaning: 'The master has not answered for 2 s, although its host is up',
     remedy:
@@ -140,6 +152,7 @@ export const ALERTS = {
   },
   scriptRuns: {
     severity: 'critical',
+    stopsWrites: true,
     subjects: ['group'],
     meaning: 'The master runs a script and answers BUSY',
     remedy: 'Wait for the script to end, or send `SCRIPT KILL` or `FUNCTION KILL` to the master.',
@@ -148,6 +161,7 @@ export const ALERTS = {
   },
   cannotPersist: {
     severity: 'critical',
+    stopsWrites: true,
     subjects: ['group'],
     meaning: 'The master refuses writes, because it cannot write to its disk',
     remedy: "Free space on the master's disk, or repair the disk.",
@@ -156,6 +170,7 @@ export const ALERTS = {
   },
   masterFull: {
     severity: 'critical',
+    stopsWrites: true,
     subjects: ['group'],
     meaning: 'The master refuses writes, because it has reached maxmemory',
     remedy: 'Delete keys, or raise the limit with `pollux group align GROUP --set maxmemory=BYTES`.',
@@ -163,6 +178,7 @@ export const ALERTS = {
   },
   takesNoWrites: {
     severity: 'critical',
+    stopsWrites: true,
     subjects: ['group', 'brokerSet'],
     meaning: 'The group or broker set has taken no writes for about 10 s, as far as the nodes can tell',
     remedy: 'Repair the cause that the alert names, or run the command in the alert.',
@@ -503,7 +519,7 @@ export const ALERTS = {
   topicMasterDown: {
     severity: 'warning',
     subjects: ['application'],
-    meaning: "Queues of an application's topics have had no master for over a minute",
+    meaning: "Queues of an application's topics have had no master that takes writes for over a minute",
     remedy:
       'Ask the operators when the master will be back. They have an alert of their own about the broker group.',
     page: 'guides/owner-alerts.md',

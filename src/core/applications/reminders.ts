@@ -3,7 +3,8 @@
  * approval, tokens that expire, and masters that stay down.
  */
 import { applicationsIn } from '../access/roles.ts';
-import { type Alert, type AlertFinding, isNamed } from '../alerts/board.ts';
+import type { Alert, AlertFinding } from '../alerts/board.ts';
+import { isOutage } from '../alerts/outages.ts';
 import { consentText } from '../primitives/applications.ts';
 import { dateText, dayAt } from '../primitives/calendar.ts';
 import type { NodeName } from '../primitives/identifiers.ts';
@@ -22,18 +23,10 @@ export const REMINDERS = ['grantRequested', 'approvalRequested', 'tokenExpires',
 const TOKEN_WARNING = { longestMs: 14 * 86_400_000, share: 1 / 5 } as const;
 const NAMED = 5;
 /**
- * How long a master has to be down before the owners of its topics are alerted. A failover takes seconds, so owners are
+ * How long an outage has to last before the owners of the group's topics are alerted. A failover takes seconds, so owners are
  * alerted only if no failover happens.
  */
 const MASTER_DOWN_MS = 60_000;
-const WITHOUT_MASTER = [
-  'unprovable',
-  'masterless',
-  'automaticStopped',
-  'coolingDown',
-  'masterBusy',
-  'held',
-] as const;
 
 function requestAlerts({ requests }: MetadataState, wallMs: number): AlertFinding[] {
   const waiting = [...requests.values()]
@@ -102,9 +95,7 @@ function tokenAlerts(
 }
 
 function masterAlerts(state: MetadataState, alerts: readonly Alert[], wallMs: number): AlertFinding[] {
-  const lasting = alerts.filter(
-    (alert) => isNamed(alert, ...WITHOUT_MASTER) && wallMs - alert.sinceWallMs >= MASTER_DOWN_MS,
-  );
+  const lasting = alerts.filter((alert) => isOutage(alert) && wallMs - alert.sinceWallMs >= MASTER_DOWN_MS);
   const down = new Set<string | undefined>(lasting.map(({ subject }) => subject.group));
   if (down.size === 0) return [];
   return [...state.applications].flatMap(([application, { cluster, topics }]) => {
@@ -113,7 +104,7 @@ function masterAlerts(state: MetadataState, alerts: readonly Alert[], wallMs: nu
       .flatMap((place) =>
         down.has(`${place.cluster}/${place.group}`) ? `${place.topic} on ${place.group}` : [],
       );
-    const message = `Ask the operators when the master will be back. For over a minute, the master of these queues has been down or unreachable: ${firstNames(places, NAMED)}. Their messages wait, and sends that cannot use other queues fail.`;
+    const message = `Ask the operators when the master will be back. For over a minute, the master of these queues has been down or has taken no writes: ${firstNames(places, NAMED)}. Sends that cannot use other queues fail, and consumers may have to wait too.`;
     return places.length === 0
       ? []
       : { name: 'topicMasterDown', subject: { kind: 'application', application }, message };

@@ -1,6 +1,6 @@
 /** The parts of the state that the worker needs for probe messages. */
-import { isNamed } from '../../core/alerts/board.ts';
-import type { AlertName } from '../../core/alerts/catalogue.ts';
+import { type Alert, isNamed } from '../../core/alerts/board.ts';
+import { isOutage } from '../../core/alerts/outages.ts';
 import type { ServerFigures } from '../../core/node/server-health.ts';
 import { groupKey, keyParts, type NodeName } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
@@ -13,22 +13,9 @@ import type { Holder } from '../../core/state/topic-view.ts';
 import type { InspectedGroup } from '../../core/topics/inspection/probes.ts';
 import type { NodeSide } from './ports.ts';
 
-/** These alerts already say why a master that answers takes no writes. */
-const EXPLAINING_ALERTS: readonly AlertName[] = [
-  'shortage',
-  'tooFewInSync',
-  'noRemoteMember',
-  'masterBusy',
-  'scriptRuns',
-  'cannotPersist',
-  'masterFull',
-  'unprovable',
-  'masterless',
-  'automaticStopped',
-  'coolingDown',
-  'held',
-  'takesNoWrites',
-];
+/** Whether the alert already says why probes fail. `masterRefuses` does not count, because the probes raise it. */
+const explainsFailedProbes = (alert: Alert): boolean =>
+  isNamed(alert, 'held') || (isOutage(alert) && !isNamed(alert, 'masterRefuses'));
 
 export type InspectionPlan = {
   /** `isExcused`: the IDC is evacuated, or an alert says that one of its nodes is cut off or locked out. */
@@ -115,7 +102,7 @@ function* planOf(side: NodeSide, probesAllSets: boolean): Steps<InspectionPlan> 
   const explained = new Set(
     nodeApi
       .alerts()
-      .flatMap((alert) => (isNamed(alert, ...EXPLAINING_ALERTS) ? (alert.subject.group ?? []) : [])),
+      .flatMap((alert) => (explainsFailedProbes(alert) ? (alert.subject.group ?? []) : [])),
   );
   const groups: PlannedGroup[] = [];
   for (const group of groupsWithTopics(side)) {

@@ -40,3 +40,13 @@ test('code and cause say which alert is meant, and every released code is still 
     assert.equal(nameOfReleased(releasedName({ name, code })), name);
   for (const code of ALERT_CODES) assert.ok(isAlertName(nameOfReleased({ code })), code);
 });
+
+test('an alert about an outage is critical, and names a group or a broker set', () => {
+  for (const [name, { severity, subjects }] of entries.filter(([, { stopsWrites }]) => stopsWrites)) {
+    assert.equal(severity, 'critical', name);
+    assert.ok(
+      subjects.every((kind) => kind === 'group' || kind === 'brokerSet'),
+      name,
+    );
+  }
+});

@@ -6,8 +6,8 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     name: 'take-a-warning-for-the-alert-about-an-outage',
     profile: 'outages',
     file: 'src/core/alerts/outages.ts',
-    find: "'unprovable',",
-    replace: "'unprovable', 'held',",
+    find: 'stopsWrites === true',
+    replace: "stopsWrites === true || name === 'held'",
   },
   {
     name: 'let-a-return-wait-without-an-alert',
@@ -34,8 +34,8 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     name: 'page-twice-for-one-outage',
     profile: 'outages',
     file: 'src/core/alerts/outages.ts',
-    find: "'shortage',",
-    replace: '',
+    find: 'stopsWrites === true',
+    replace: "stopsWrites === true && name !== 'shortage'",
   },
   {
     name: 'page-for-a-consequence-of-a-lost-idc',

@@ -5,6 +5,7 @@
  */
 
 import { isNamed } from '../../../alerts/board.ts';
+import { isOutage } from '../../../alerts/outages.ts';
 import { releasedGroup } from '../../../alerts/released.ts';
 import { authorOf } from '../../../leader/brakes.ts';
 import type { Context } from '../../../leader/context.ts';
@@ -156,10 +157,7 @@ function* findingsOf(look: Look): Generator<Finding> {
     const group = releasedGroup(alert.subject);
     const { message } = alert;
     if (isNamed(alert, 'errorsAfterMove')) yield finding('programErrors', group, `${group}: ${message}`);
-    if (
-      isNamed(alert, 'shortage', 'takesNoWrites', 'masterBusy', 'scriptRuns', 'cannotPersist', 'masterFull')
-    )
-      yield finding('stall', alert.id, `${group}: ${message}`, look.limits.stallMs);
+    if (isOutage(alert)) yield finding('stall', alert.id, `${group}: ${message}`, look.limits.stallMs);
   }
   for (const group of groups.values()) yield* ofGroup(look, group);
   for (const set of brokerSets.values()) yield* ofSet(look, set);
