@@ -4,7 +4,7 @@
  * and is not sent to the operators' pager.
  */
 import type { SiteName } from '../primitives/identifiers.ts';
-import { type Alert, isCritical, isNamed } from './board.ts';
+import { type Alert, isNamed } from './board.ts';
 import type { AlertName } from './catalogue.ts';
 
 /** The alerts that a group or a broker set can get merely because some of its servers are gone. */
@@ -38,11 +38,10 @@ const OF_HOSTS: readonly AlertName[] = ['noAnswer', 'cannotConnect', 'nameNotRes
 /** An alert that began more than this long before `idcLost` is not a consequence of the lost IDC. */
 const EARLIEST_MS = 30_000;
 /**
- * A critical alert that begins more than this long after `idcLost` counts as a separate failure. An IDC can be down for
- * days, and `idcLost` must not hide a new outage meanwhile. The slowest consequence of a lost IDC is the expiry of its
- * brokers' registrations, which takes two minutes.
+ * How long the page about `idcLost` is delayed. A page keeps the text that it was first stored with, so it waits until
+ * the failovers have ended or are known to be blocked.
  */
-const LATEST_CRITICAL_MS = 180_000;
+export const IDC_PAGED_AFTER_MS = 10_000;
 
 export const mayFollowLostIdc = (alert: Alert): boolean => isNamed(alert, ...OF_GROUPS, ...OF_HOSTS);
 
@@ -56,11 +55,9 @@ export function lostIdcsIn(alerts: readonly Alert[]): ReadonlyMap<SiteName, Aler
 
 /**
  * Returns the `causedBy` of an alert whose subject is affected by a lost IDC. That is the id of `idcLost` if a lost IDC
- * can cause this kind of alert and the alert began within the two time limits above. Otherwise it is undefined.
+ * can cause this kind of alert, and the alert did not begin long before. Otherwise it is undefined.
  */
 export function causeOf(alert: Alert, idcLost: Alert | null): string | undefined {
   if (idcLost === null || !mayFollowLostIdc(alert)) return undefined;
-  const laterMs = alert.sinceWallMs - idcLost.sinceWallMs;
-  const isApart = laterMs < -EARLIEST_MS || (isCritical(alert) && laterMs > LATEST_CRITICAL_MS);
-  return isApart ? undefined : idcLost.id;
+  return idcLost.sinceWallMs - alert.sinceWallMs > EARLIEST_MS ? undefined : idcLost.id;
 }

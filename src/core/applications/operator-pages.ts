@@ -1,15 +1,10 @@
 /** Decides when an alert is sent to the operators' webhook, so that one failure pages the operators only once. */
 import { type Alert, isCritical, isNamed, isTrouble, mostSevere } from '../alerts/board.ts';
 import { entryOf } from '../alerts/catalogue.ts';
-import { mayFollowLostIdc } from '../alerts/consequences.ts';
+import { IDC_PAGED_AFTER_MS, lostIdcsIn, mayFollowLostIdc } from '../alerts/consequences.ts';
 import { firstNames, groupBy } from '../primitives/lists.ts';
 import { NOTIFICATION_LIMITS } from '../state/applications/notifications.ts';
 
-/**
- * How long the notification about `idcLost` is delayed. A notice keeps the text that it was first stored with, so it
- * waits until the failovers have ended or are known to be blocked.
- */
-const FAILOVERS_MS = 10_000;
 /** The time from the loss of an IDC until its node counts as silent. */
 const NODE_SILENT_MS = 2_000;
 /** If the IDC of a silent node is lost, `idcLost` is raised within this time. */
@@ -19,18 +14,27 @@ const IDC_JUDGED_MS = 10_000;
  * a planned one, the new master is at first the only broker in sync.
  */
 const SLAVE_FOLLOWS_MS = 12_000;
+/**
+ * How long the consequences of a lost IDC are still withheld once it is back. The time is short if the IDC returned
+ * before its own page was due, because the operators then know nothing of the outage.
+ */
+const RECOVERY_MS = { paged: NOTIFICATION_LIMITS.operatorsWarningMs, unpaged: 5_000 } as const;
 const SUBJECTS_NAMED = 3;
 
 export class OperatorPages {
-  /** By alert id: the last `causedBy` that the alert had, and the last time at which it had that cause. */
-  #caused = new Map<string, { readonly causedBy: string; readonly wallMs: number }>();
+  /** By alert id: the last `causedBy` that the alert had, and until when the alert is withheld if that cause ends. */
+  #caused = new Map<string, { readonly causedBy: string; readonly untilWallMs: number }>();
 
   /** Returns the alerts that have lasted long enough to be sent to the operators' webhook. */
   due(alerts: readonly Alert[], wallMs: number): ReadonlySet<Alert> {
     const before = this.#caused;
+    const isIdcPaged = [...lostIdcsIn(alerts).values()].some(
+      ({ sinceWallMs }) => wallMs - sinceWallMs >= IDC_PAGED_AFTER_MS,
+    );
+    const untilWallMs = wallMs + (isIdcPaged ? RECOVERY_MS.paged : RECOVERY_MS.unpaged);
     this.#caused = new Map();
     for (const { id, causedBy } of alerts) {
-      const caused = causedBy === undefined ? before.get(id) : { causedBy, wallMs };
+      const caused = causedBy === undefined ? before.get(id) : { causedBy, untilWallMs };
       if (caused !== undefined) this.#caused.set(id, caused);
     }
     const ids = new Set(alerts.map(({ id }) => id));
@@ -42,7 +46,7 @@ export class OperatorPages {
     const isRecovering = ({ id }: Alert): boolean => {
       const caused = this.#caused.get(id);
       if (caused === undefined || ids.has(caused.causedBy)) return false;
-      return wallMs - caused.wallMs < NOTIFICATION_LIMITS.operatorsWarningMs;
+      return wallMs < caused.untilWallMs;
     };
     return new Set(
       alerts.filter(
@@ -66,7 +70,7 @@ function waitMsOf(alert: Alert, isIdcInDoubt: boolean): number {
   if (alert.causedBy !== undefined || !isTrouble(alert) || isNamed(alert, 'webhookFails')) return Infinity;
   // Every restart of a server or a node raises some warnings for a moment.
   if (!isCritical(alert)) return NOTIFICATION_LIMITS.operatorsWarningMs;
-  if (isNamed(alert, 'idcLost')) return FAILOVERS_MS;
+  if (isNamed(alert, 'idcLost')) return IDC_PAGED_AFTER_MS;
   if (!mayFollowLostIdc(alert)) return 0;
   const causeKnownMs = isIdcInDoubt ? NODE_SILENT_MS + IDC_JUDGED_MS : NODE_SILENT_MS;
   return isNamed(alert, 'tooFewInSync', 'noRemoteMember')

@@ -4,7 +4,10 @@
  */
 import { type Alert, type AlertFinding, isCritical, isNamed } from '../alerts/board.ts';
 import { causeOf } from '../alerts/consequences.ts';
-import { type AlertSubject, aboutIdc } from '../alerts/subject.ts';
+import { isOutage } from '../alerts/outages.ts';
+import { ReportedOutages } from '../alerts/reported-outages.ts';
+import { aboutIdc } from '../alerts/subject.ts';
+import { outageOf } from '../failover/redis/detection/outage.ts';
 import type { Context } from '../leader/context.ts';
 import { counted } from '../primitives/figure-text.ts';
 import { type GroupKey, type GroupName, groupKey, type SiteName } from '../primitives/identifiers.ts';
@@ -12,8 +15,9 @@ import type { Instant } from '../primitives/instant.ts';
 import { firstNames } from '../primitives/lists.ts';
 import { majorityOf } from '../raft/quorum.ts';
 import { findGroup, findReplica } from '../state/queries.ts';
+import { requiredMembersOf } from '../state/rocketmq/acknowledgements.ts';
 import { masterBrokerOf } from '../state/rocketmq/broker-set-queries.ts';
-import type { Broker } from '../state/rocketmq/broker-set-state.ts';
+import type { Broker, BrokerSet } from '../state/rocketmq/broker-set-state.ts';
 import { consumerWaitSentences } from '../state/rocketmq/predictions.ts';
 import { stateOfIdc } from '../state/site-moves/drill-queries.ts';
 import type { MetadataState } from '../state/state.ts';
@@ -47,14 +51,17 @@ type Loss = {
    * marked as consequences of the lost IDC.
    */
   readonly failedElsewhere: Set<GroupKey>;
-  readonly withoutMaster: Set<GroupKey>;
+  /** The affected groups that take no writes, whether or not an alert says so yet. */
+  readonly stopped: Set<GroupKey>;
 };
 
 type SurveyedGroup = {
   readonly key: GroupKey;
   readonly servers: readonly ServerHealth[];
   /** Whether a broker in the IDC was removed from the routes, and is therefore not among `servers`. */
-  readonly hasLostRegistration: boolean;
+  readonly hasLostRegistration?: boolean;
+  /** Whether the group is known to take no writes, even if its master answers. */
+  readonly isBlocked?: boolean;
 };
 
 type RegisteredSet = { readonly key: GroupKey; readonly seenMs: number };
@@ -80,29 +87,30 @@ function rocketmqMasters({ namedSets, brokerSets }: MetadataState): (Broker | nu
   });
 }
 
+/** Whether the set's master waits for a member in another IDC, and all such members are in the lost one. */
+function waitsForIdc(set: BrokerSet, idc: SiteName): boolean {
+  const master = masterBrokerOf(set);
+  const required = master === null ? [] : requiredMembersOf(set, master);
+  const awaited = required.filter((id) => set.syncStateSet.includes(id));
+  return awaited.length > 0 && awaited.every((id) => set.brokers.get(id)?.site === idc);
+}
+
 function lossMessage(
   state: MetadataState,
   loss: Loss,
   alerts: readonly Alert[],
   { nodes }: NodesView,
 ): string {
-  const stopped = new Set(loss.withoutMaster);
-  const degraded = new Set<GroupKey>();
-  for (const alert of alerts) {
-    const { kind, group } = alert.subject;
-    if (kind !== 'group' && kind !== 'brokerSet') continue;
-    if (isCritical(alert)) stopped.add(group);
-    else if (isNamed(alert, 'degraded', 'singleCopy')) degraded.add(group);
-  }
+  const { stopped } = loss;
+  const degraded = new Set(
+    alerts.filter((alert) => isNamed(alert, 'degraded', 'singleCopy')).map(({ subject }) => subject.group),
+  );
   const affected = [...loss.affected];
   const voters = nodes.filter(({ isLearner }) => !isLearner);
   const isLastMajority = voters.filter(({ state }) => state !== 'silent').length <= majorityOf(voters.length);
   return [
+    ...groupsSentence('Taking no writes', [...stopped]),
     `IDC ${loss.idc} is lost: none of its nodes and servers answers. That affects ${counted(affected.length, 'group')}.`,
-    ...groupsSentence(
-      'Taking no writes',
-      affected.filter((key) => stopped.has(key)),
-    ),
     ...groupsSentence(
       'Writing with fewer copies than the policy asks for',
       affected.filter((key) => degraded.has(key) && !stopped.has(key)),
@@ -121,6 +129,7 @@ export class LostIdcWatch {
    * remembers where it was. The limit of registrations bounds these maps.
    */
   readonly #registered = new Map<SiteName, Map<GroupName, RegisteredSet>>();
+  readonly #reported = new Map<SiteName, ReportedOutages>();
   #registeredMs = -Infinity;
   #survey: Generator<void, void> | null = null;
   #surveyedMs = -Infinity;
@@ -134,7 +143,10 @@ export class LostIdcWatch {
   tick(now: Instant): void {
     this.#now = now;
     if (now.monotonicMs - this.#registeredMs >= REGISTERED.everyMs) this.#noteRegistrations(now);
-    if (!this.#context.leadership.leading) this.#survey = null;
+    if (!this.#context.leadership.leading) {
+      this.#survey = null;
+      this.#reported.clear();
+    }
     if (!this.#context.leads(now)) return;
     if (this.#survey === null && now.monotonicMs - this.#surveyedMs >= SURVEY_EVERY_MS) {
       this.#surveyedMs = now.monotonicMs;
@@ -187,9 +199,9 @@ export class LostIdcWatch {
 
   /** Returns null if a server of the IDC answers, or if none is known to be gone. */
   *#lossOf(idc: SiteName, nodesSilentMs: number): Generator<void, Loss | null> {
-    const loss: Loss = { idc, affected: new Set(), failedElsewhere: new Set(), withoutMaster: new Set() };
+    const loss: Loss = { idc, affected: new Set(), failedElsewhere: new Set(), stopped: new Set() };
     const isRaised = this.#isRaised(idc);
-    for (const { key, servers, hasLostRegistration } of this.#groups(idc, nodesSilentMs)) {
+    for (const { key, servers, hasLostRegistration, isBlocked } of this.#groups(idc, nodesSilentMs)) {
       const inside = servers.filter(({ site }) => site === idc);
       const outside = servers.filter(({ site }) => site !== idc);
       if (inside.some(answers)) return null;
@@ -197,8 +209,8 @@ export class LostIdcWatch {
       if (hasLostRegistration || inside.some((server) => isRaised || isGone(server))) {
         loss.affected.add(key);
         if (outside.some(isGone)) loss.failedElsewhere.add(key);
-        if (!outside.some((server) => server.role === 'master' && !isGone(server)))
-          loss.withoutMaster.add(key);
+        if (isBlocked || !outside.some((server) => server.role === 'master' && !isGone(server)))
+          loss.stopped.add(key);
       }
       yield;
     }
@@ -208,10 +220,16 @@ export class LostIdcWatch {
   *#groups(idc: SiteName, nodesSilentMs: number): Generator<SurveyedGroup> {
     const { groups, brokerSets } = this.#context.state();
     const figures = (): GroupFigures => this.#views.figures(this.#now);
-    for (const group of groups.values())
-      yield { key: group.key, servers: healthOf(figures().ofGroup(group)), hasLostRegistration: false };
-    for (const { key, name } of brokerSets.values())
-      yield { key, servers: healthOf(figures().ofBrokerSet(name)), hasLostRegistration: false };
+    for (const group of groups.values()) {
+      const isBlocked = outageOf(this.#context, group, this.#now) !== null;
+      yield { key: group.key, servers: healthOf(figures().ofGroup(group)), isBlocked };
+    }
+    for (const set of brokerSets.values())
+      yield {
+        key: set.key,
+        servers: healthOf(figures().ofBrokerSet(set.name)),
+        isBlocked: waitsForIdc(set, idc),
+      };
     for (const [name, { key }] of this.#registered.get(idc) ?? []) {
       const brokers = healthOf(figures().ofBrokerSet(name));
       // A routes-only broker counts as up until its registration expires. So it shows that its IDC is alive only if it
@@ -225,6 +243,9 @@ export class LostIdcWatch {
 
   #publish(losses: readonly Loss[], view: NodesView): void {
     const { alerts } = this.#context;
+    for (const { affected, stopped } of losses)
+      for (const { subject } of alerts.list().filter(isOutage))
+        if (subject.group !== undefined && affected.has(subject.group)) stopped.add(subject.group);
     const findings = losses.map(
       (loss): AlertFinding => ({
         name: 'idcLost',
@@ -233,14 +254,29 @@ export class LostIdcWatch {
       }),
     );
     alerts.setAll((alert) => isNamed(alert, 'idcLost'), findings, this.#now);
+    this.#noteReported(losses);
     alerts.attribute((alert) => {
-      const loss = losses.find((one) => this.#explains(one, alert.subject));
+      const loss = losses.find((one) => this.#explains(one, alert));
       return loss && causeOf(alert, alerts.find('idcLost', aboutIdc(loss.idc)));
     });
   }
 
-  #explains({ idc, affected, failedElsewhere }: Loss, { group: key, server }: AlertSubject): boolean {
+  #noteReported(losses: readonly Loss[]): void {
+    const { alerts } = this.#context;
+    for (const idc of this.#reported.keys()) if (!this.#isRaised(idc)) this.#reported.delete(idc);
+    for (const { idc, stopped } of losses) {
+      const idcLost = alerts.find('idcLost', aboutIdc(idc));
+      if (idcLost === null) continue;
+      const reported = this.#reported.get(idc) ?? new ReportedOutages(idcLost, alerts.list(), this.#now);
+      reported.update(idcLost, [...stopped], this.#now);
+      this.#reported.set(idc, reported);
+    }
+  }
+
+  #explains({ idc, affected, failedElsewhere }: Loss, alert: Alert): boolean {
+    const { group: key, server } = alert.subject;
     if (key === undefined || !affected.has(key)) return false;
+    if (isCritical(alert) && this.#reported.get(idc)?.isReported(key) !== true) return false;
     if (server === undefined) return !failedElsewhere.has(key);
     const group = findGroup(this.#context.state(), key);
     return group !== null && findReplica(group, server)?.site === idc;

@@ -74,3 +74,14 @@ test('an IDC is not lost while one of its servers answers', () => {
   group.tier.run(15_000);
   assert.deepEqual(shown(group), ['noAnswer']);
 });
+
+for (const afterMs of [15_000, 60_000])
+  test(`an outage that begins ${afterMs} ms after the loss, when its page has left, is no consequence`, () => {
+    const group = adoptedGroup({ policy: 'any-one', onShortage: 'block' });
+    group.tier.crash(NODE_B);
+    group.servers.kill(B1);
+    group.tier.run(afterMs);
+    assert.doesNotMatch(messageOf(group), /Taking no writes/);
+    group.servers.of(A2).noWayTo.add(M);
+    group.until(() => shown(group).includes('shortage'), 'a shortage of its own', 15_000);
+  });

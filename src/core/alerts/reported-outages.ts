@@ -1,0 +1,41 @@
+/**
+ * Remembers which groups the page about a lost IDC has reported as taking no writes. Only their critical alerts count as
+ * consequences of the loss. A group that stops later is news to the operators, and pages them again.
+ */
+import type { GroupKey } from '../primitives/identifiers.ts';
+import type { Instant } from '../primitives/instant.ts';
+import { type Alert, isCritical } from './board.ts';
+import { IDC_PAGED_AFTER_MS } from './consequences.ts';
+
+/**
+ * An outage is over when the group has seemed writable for this long. A shorter break is usually a change of cause, as
+ * when a failover ends and the new master lacks a slave.
+ */
+const OUTAGE_OVER_MS = 5_000;
+
+export class ReportedOutages {
+  /** When each reported group was last seen to take no writes. The limit of groups bounds this map. */
+  readonly #stoppedMs = new Map<GroupKey, number>();
+  #isPaged = false;
+
+  /** A new leader learns from the inherited `alerts` what its predecessor has reported. */
+  constructor(idcLost: Alert, alerts: readonly Alert[], now: Instant) {
+    for (const { subject, causedBy } of alerts.filter(isCritical))
+      if (causedBy === idcLost.id && subject.group !== undefined)
+        this.#stoppedMs.set(subject.group, now.monotonicMs);
+  }
+
+  /** `stopped` are the groups that the present message of `idcLost` reports. */
+  update(idcLost: Alert, stopped: readonly GroupKey[], now: Instant): void {
+    this.#isPaged ||= now.wallMs - idcLost.sinceWallMs >= IDC_PAGED_AFTER_MS;
+    if (!this.#isPaged) this.#stoppedMs.clear();
+    for (const group of stopped) if (this.isReported(group)) this.#stoppedMs.set(group, now.monotonicMs);
+    for (const [group, stoppedMs] of this.#stoppedMs)
+      if (now.monotonicMs - stoppedMs >= OUTAGE_OVER_MS) this.#stoppedMs.delete(group);
+  }
+
+  /** Whether the page has reported the group's outage, or can still do so. */
+  isReported(group: GroupKey): boolean {
+    return !this.#isPaged || this.#stoppedMs.has(group);
+  }
+}
