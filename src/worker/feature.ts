@@ -27,7 +27,7 @@ export type FeaturePorts = {
 export type Feature = {
   /**
    * Called about once a second on every node, and never while the previous call runs. Only the leader starts jobs,
-   * raises alerts and calls webhooks. The other nodes follow the shared results, so that they can take over.
+   * raises alerts and calls owners' webhooks. The other nodes follow the shared results, so that they can take over.
    */
   tick(isLeader: boolean): Promise<void>;
 };

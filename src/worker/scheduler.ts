@@ -20,6 +20,7 @@ import { messageViews } from './messages/requests.ts';
 import { MoveProbes } from './moves/move-probes.ts';
 import { SetMoveSteps } from './moves/set-move-steps.ts';
 import { Notifier } from './notifications/notifier.ts';
+import { StandbyNotifier } from './notifications/standby.ts';
 import { Provisioning } from './provisioning.ts';
 import { Reporter } from './report/reporter.ts';
 import { SampleChecks } from './sampling/checks.ts';
@@ -102,6 +103,7 @@ export class Scheduler {
       inspection,
       report,
       notifier,
+      new StandbyNotifier(ports),
       new WriteStops(ports, flows),
       new HookReports(ports),
       new RulePusher(ports),

@@ -1,8 +1,8 @@
 /** Compares the raised alerts with what the webhooks have been told, and finds each webhook's next call. */
-import { type Alert, isNamed } from '../alerts/board.ts';
+import { type Alert, isCritical, isNamed } from '../alerts/board.ts';
 import { entryOf, RECHECK_MS } from '../alerts/catalogue.ts';
 import type { Instant } from '../primitives/instant.ts';
-import { groupBy } from '../primitives/lists.ts';
+import { groupBy, sortedBy } from '../primitives/lists.ts';
 import type { Result } from '../primitives/refusal.ts';
 import type { Application } from '../state/applications/application.ts';
 import type { NoticeChanges } from '../state/applications/notification-commands.ts';
@@ -44,7 +44,13 @@ export type WebhookCall = {
 
 const keyOf = (application: string, alertId: string): string => `${application} ${alertId}`;
 
-const noticed = (application: string, alert: Alert): NoticedAlert => {
+export const callKey = ({ event, notice }: WebhookCall): string => `${notice.id} ${event}`;
+
+/** A page is the notice of a critical alert for the operators. */
+export const isPage = ({ application, severity }: Pick<Notice, 'application' | 'severity'>): boolean =>
+  application === OPERATORS && severity === 'critical';
+
+export const noticed = (application: string, alert: Alert): NoticedAlert => {
   const { group, topic, consumerGroup } = alert.subject;
   return {
     application,
@@ -115,12 +121,16 @@ export class NoticeWatch {
       if (open.has(key) || !isDue || raised.length === noticesPerCommand) return;
       const count = counts.get(receiver) ?? 0;
       counts.set(receiver, count + 1);
-      if (count >= noticesPerApplication || state.notices.size >= notices) crowded.add(receiver);
+      // Open warnings must leave room for a page.
+      const isFull =
+        count >= noticesPerApplication && !isPage({ application: receiver, severity: alert.severity });
+      if (isFull || state.notices.size >= notices) crowded.add(receiver);
       else raised.push(noticed(receiver, alert));
     };
     const dueForOperators = this.#pages.due(alerts, now.wallMs);
-    // The board lists the newest alert first, and a webhook hears of the oldest first.
-    for (const alert of alerts.toReversed()) {
+    // The board lists the newest alert first, and a webhook hears of the oldest first. Critical alerts go before
+    // the others, because one command holds only a few notices.
+    for (const alert of sortedBy(alerts.toReversed(), (one) => Number(!isCritical(one)))) {
       const owner = alert.name === 'webhookFails' ? null : ownerOf(alert);
       if (owner !== null) tell(owner.key, alert, owner.silence === null);
       tell(OPERATORS, alert, dueForOperators.has(alert));
@@ -148,7 +158,8 @@ function withConsequences(call: WebhookCall, alerts: () => readonly Alert[]): We
 
 /**
  * Returns the oldest undelivered calls of each receiver, in order. If an alert was silenced before its first delivery,
- * its calls are held back while the silence lasts.
+ * its calls are held back while the silence lasts. Pages go first, so that they do not wait behind hundreds of warnings
+ * at a service with a rate limit.
  */
 export function nextCalls(
   { notices, silences }: State,
@@ -163,7 +174,10 @@ export function nextCalls(
       (['raised', 'cleared'] as const).flatMap((event) => (notice[event] === null ? [] : { event, notice })),
     )
     .map((call) => withConsequences(call, alerts))
-    .sort((one, other) => orderOf(one) - orderOf(other));
+    .sort(
+      (one, other) =>
+        Number(isPage(other.notice)) - Number(isPage(one.notice)) || orderOf(one) - orderOf(other),
+    );
   const byReceiver = [...groupBy(calls, ({ notice }) => notice.application)];
   return new Map(
     byReceiver.map(([receiver, all]) => [receiver, all.slice(0, NOTIFICATION_LIMITS.callsPerMessage)]),

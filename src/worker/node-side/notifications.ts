@@ -1,7 +1,8 @@
 /** The node's side of webhooks: it keeps the replicated queue of calls in step with the leader's alerts. */
 
 import type { Alert } from '../../core/alerts/board.ts';
-import { NoticeWatch, nextCalls, type WebhookCall } from '../../core/applications/notices.ts';
+import { NoticeWatch, nextCalls, OPERATORS, type WebhookCall } from '../../core/applications/notices.ts';
+import { StandbyPager } from '../../core/applications/standby-pager.ts';
 import { GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
 import type { NodeSide } from './ports.ts';
 
@@ -18,6 +19,10 @@ export type NotificationCalls = {
   waitingCalls(): Promise<WaitingCalls | null>;
   /** Records that calls were delivered or given up, and returns the next calls that this node is to make. A call whose record fails is repeated. */
   callsDelivered(receiver: string, calls: readonly WebhookCall[]): Promise<readonly WebhookCall[]>;
+  /** The calls of the operators' webhook that this node makes in the leader's place. `gapMs` is the receiver's rate limit. */
+  standbyCalls(gapMs: number): { readonly tierId: string | null; readonly calls: readonly WebhookCall[] };
+  /** Records such calls, and returns whether the replicated queue has the record too. */
+  standbyDelivered(calls: readonly WebhookCall[]): Promise<boolean>;
 };
 
 export type OperatorAlerts = {
@@ -27,11 +32,26 @@ export type OperatorAlerts = {
   readonly nodeAlerts: () => readonly Alert[];
 };
 
+/** Returns whether the replicated queue has recorded all these calls as delivered. */
+async function record(nodeApi: NodeSide['nodeApi'], calls: readonly WebhookCall[]): Promise<boolean> {
+  const records = await Promise.all(
+    calls.map(({ event, notice: { id } }) =>
+      nodeApi.submit({
+        type: 'propose',
+        command: { type: 'notice.delivered', id, event },
+        untilApplied: true,
+      }),
+    ),
+  );
+  return records.every(({ ok }) => ok);
+}
+
 export function notificationCalls(
   { nodeApi, clock, current }: Pick<NodeSide, 'nodeApi' | 'clock' | 'current'>,
   { tellsOperators, nodeAlerts }: OperatorAlerts,
 ): NotificationCalls {
   let watched: { readonly term: number; readonly watch: NoticeWatch } | null = null;
+  const standby = new StandbyPager();
   const alerts = (): Alert[] => [...nodeApi.alerts(), ...nodeAlerts()];
   const leads = (): boolean => nodeApi.status().role === 'leader';
   const hasWebhooks = (): boolean => {
@@ -61,17 +81,28 @@ export function notificationCalls(
       return leads() ? { tierId: state.tierId, calls: nextCalls(state, now.wallMs, alerts), crowded } : null;
     },
     async callsDelivered(receiver, calls) {
-      const records = await Promise.all(
-        calls.map(({ event, notice: { id } }) =>
-          nodeApi.submit({
-            type: 'propose',
-            command: { type: 'notice.delivered', id, event },
-            untilApplied: true,
-          }),
-        ),
-      );
-      if (!leads() || records.some(({ ok }) => !ok)) return [];
+      if (receiver === OPERATORS) standby.delivered(calls, nodeApi.state(), clock.now());
+      if (!(await record(nodeApi, calls)) || !leads()) return [];
       return nextCalls(nodeApi.state(), clock.now().wallMs, alerts).get(receiver) ?? [];
+    },
+    standbyCalls(gapMs) {
+      const { leader, lastIndex } = nodeApi.status();
+      const view = {
+        state: nodeApi.state(),
+        leader,
+        lastIndex,
+        isCurrent: nodeApi.isCurrent(),
+        nodes: nodeApi.nodeHealth(),
+        alerts: nodeApi.alerts(),
+        nodeAlerts: nodeAlerts(),
+        gapMs,
+      };
+      return { tierId: view.state.tierId, calls: standby.calls(view, clock.now()) };
+    },
+    async standbyDelivered(calls) {
+      standby.delivered(calls, nodeApi.state(), clock.now());
+      // The end of `noMajority` is not in the queue, but its record lengthens the log. So the next loss has another id.
+      return nodeApi.isCurrent() && record(nodeApi, calls);
     },
   };
 }

@@ -10,7 +10,15 @@ import type { Steps } from '../../core/primitives/steps.ts';
 export type NodeSide = {
   readonly nodeApi: Pick<
     NodeApi,
-    'state' | 'status' | 'submit' | 'alerts' | 'figures' | 'isCurrent' | 'routesRevision' | 'onApplied'
+    | 'state'
+    | 'status'
+    | 'submit'
+    | 'alerts'
+    | 'figures'
+    | 'nodeHealth'
+    | 'isCurrent'
+    | 'routesRevision'
+    | 'onApplied'
   >;
   readonly clock: ClockPort;
   readonly catalog: Catalog;

@@ -8,6 +8,8 @@ export const WEBHOOK_LIMITS = {
   /** The delay after a failed call doubles from the first value to the second. */
   firstRetryMs: 1_000,
   longestRetryMs: 60_000,
+  /** The longest delay for the operators' webhook. Five nodes that retry at this rate stay within a chat robot's limit. */
+  operatorsRetryMs: 20_000,
   /** The longest `Retry-After` that is obeyed. */
   longestRetryAfterMs: 600_000,
   /** The timeout for a test message. It is short, because the operator's request waits for the result. */
