@@ -15,7 +15,7 @@ export type InfoFields = ReadonlyMap<string, string>;
 
 /** The sections that a report needs, in one command. */
 export const REPORT_SECTIONS = ['server', 'replication', 'persistence', 'keyspace'] as const;
-/** A probe also reads the error counters, because nothing else shows that a master refuses writes at `maxmemory`. */
+/** A probe also reads the error counters, because nothing else shows that a master refuses writes. */
 export const REPORT_COMMAND: readonly string[] = ['INFO', ...REPORT_SECTIONS, 'errorstats'];
 
 export function parseInfo(text: string): InfoFields {
@@ -45,7 +45,10 @@ const PROBED_FIELDS = [
   'min_slaves_good_slaves',
   'second_repl_offset',
   'repl_backlog_(?:active|histlen)',
-  'errorstat_OOM',
+  'slave\\d+',
+  'errorstat_(?:OOM|NOREPLICAS|MISCONF)',
+  'total_connections_received',
+  'rejected_connections',
   'cmdstat_(?:config|acl)\\|\\w+',
   'db\\d+',
 ];
@@ -89,11 +92,14 @@ export const detached = (text: string): string => ` ${text}`.slice(1);
 
 const isSet = (fields: InfoFields, name: string): boolean => fields.get(name) === '1';
 
+const isCount = (value: number): boolean => Number.isSafeInteger(value) && value >= 0;
+
+const addressOf = (host: string, port: string): string =>
+  detached(`${host.includes(':') ? `[${host}]` : host}:${port}`);
+
 function follows(fields: InfoFields): ServerReport['follows'] {
-  const host = fields.get('master_host') ?? '';
-  const address = host.includes(':') ? `[${host}]` : host;
   return {
-    address: detached(`${address}:${fields.get('master_port') ?? ''}`),
+    address: addressOf(fields.get('master_host') ?? '', fields.get('master_port') ?? ''),
     linkUp: fields.get('master_link_status') === 'up',
     syncing: isSet(fields, 'master_sync_in_progress'),
     lastReceivedSecondsAgo: Number(integerField(fields, 'master_last_io_seconds_ago') ?? -1n),
@@ -140,12 +146,41 @@ function isSound(report: ServerReport): boolean {
 
 function goodSlaves(fields: InfoFields): Pick<ServerReport, 'goodSlaves'> {
   const count = Number(fields.get('min_slaves_good_slaves'));
-  return Number.isSafeInteger(count) && count >= 0 ? { goodSlaves: count } : {};
+  return isCount(count) ? { goodSlaves: count } : {};
 }
 
-function refusedWrites(fields: InfoFields): Pick<ServerReport, 'outOfMemoryErrors'> {
+function refusals(
+  fields: InfoFields,
+): Pick<ServerReport, 'outOfMemoryErrors' | 'refusedWrites' | 'connections'> {
   const outOfMemoryErrors = counterField(fields, 'errorstat_OOM');
-  return outOfMemoryErrors === 0 ? {} : { outOfMemoryErrors };
+  const refusedWrites =
+    counterField(fields, 'errorstat_NOREPLICAS') + counterField(fields, 'errorstat_MISCONF');
+  const accepted = Number(fields.get('total_connections_received'));
+  const refused = Number(fields.get('rejected_connections'));
+  return {
+    ...(outOfMemoryErrors > 0 && { outOfMemoryErrors }),
+    ...(refusedWrites > 0 && { refusedWrites }),
+    ...(isCount(accepted) && isCount(refused) && { connections: { accepted, refused } }),
+  };
+}
+
+const SLAVE_LINE = /^ip=([^,]{0,255}),port=(\d{1,5}),state=(\w+),offset=(\d{1,19})/;
+
+/** The list is left out unless it is complete, because a slave that is missing from it counts as not acknowledging. */
+function slaveLags(
+  fields: InfoFields,
+  { offset, connectedSlaves }: ServerReport,
+): Pick<ServerReport, 'slaveLags'> {
+  if (connectedSlaves > LIMITS.replicasPerGroup) return {};
+  const lags: { address: string; bytes: number }[] = [];
+  for (let index = 0; index < connectedSlaves; index += 1) {
+    const [, host = '', port = '', state, acknowledged] =
+      SLAVE_LINE.exec(fields.get(`slave${index}`) ?? '') ?? [];
+    if (acknowledged === undefined) return {};
+    const bytes = Math.min(Number.MAX_SAFE_INTEGER, Math.max(0, Number(offset - BigInt(acknowledged))));
+    if (state === 'online') lags.push({ address: addressOf(host, port), bytes });
+  }
+  return { slaveLags: lags };
 }
 
 /** Redis counts in signed 64 bits. */
@@ -188,9 +223,7 @@ function disk(fields: InfoFields): Pick<ServerReport, 'disk'> {
       }
     : null;
   const counts = [keys, unsavedChanges, appendOnlyFile?.bytes ?? 0, appendOnlyFile?.baseBytes ?? 0];
-  return counts.every((one) => Number.isSafeInteger(one) && one >= 0)
-    ? { disk: { keys, unsavedChanges, appendOnlyFile } }
-    : {};
+  return counts.every(isCount) ? { disk: { keys, unsavedChanges, appendOnlyFile } } : {};
 }
 
 /**
@@ -221,7 +254,9 @@ export function serverReport(fields: InfoFields): ServerReport | null {
   };
   if (!isSound(report)) return null;
   const ofRole =
-    role === 'master' ? { ...goodSlaves(fields), ...refusedWrites(fields) } : holdings(fields, report);
+    role === 'master'
+      ? { ...goodSlaves(fields), ...refusals(fields), ...slaveLags(fields, report) }
+      : holdings(fields, report);
   // Spreading the report would copy it on a slow path of V8, for each of hundreds of probes a second.
   return Object.assign(report, ofRole, traitsOf(fields), disk(fields));
 }

@@ -60,6 +60,9 @@ function isCountDue(connection: Connection, nowMs: number): boolean {
   return lastMs !== undefined;
 }
 
+/** The connections whose last answer was a master's. `stats` is long, and only a master's rejected connections count. */
+const toMasters = new WeakSet<Connection>();
+
 export async function ask(
   connection: Connection,
   timeoutMs: number,
@@ -68,10 +71,10 @@ export async function ask(
 ): Promise<Asked> {
   const askedMs = clock.now().monotonicMs;
   const counts = isCountDue(connection, askedMs);
-  const answer = await connection.call(
-    counts ? [...REPORT_COMMAND, 'commandstats'] : REPORT_COMMAND,
-    timeoutMs,
-  );
+  const command = [...REPORT_COMMAND];
+  if (toMasters.has(connection)) command.push('stats');
+  if (counts) command.push('commandstats');
+  const answer = await connection.call(command, timeoutMs);
   const answerMs = clock.now().monotonicMs - askedMs;
   if (!answer.ok) return { outcome: outcomeOf(answer, answerMs) };
   const fields = parseProbedInfo(String(answer.value));
@@ -80,6 +83,8 @@ export async function ask(
   const report = counts && read !== null ? { ...read, changeCount: changeCountOf(fields) } : read;
   if (report === null)
     return { outcome: { kind: 'answeredError', answerMs, error: 'INFO is not that of a master or a slave' } };
+  if (report.role === 'master') toMasters.add(connection);
+  else toMasters.delete(connection);
   const path = fields.get('config_file');
   const configFile = path && detached(path);
   const diskFailure = failedFile(fields);

@@ -164,3 +164,15 @@ test('a probe parses every field that a report reads', () => {
 test('a master reports the commands that it has refused at maxmemory', () => {
   assert.equal(reportFrom({ ...MASTER, errorstat_OOM: 'count=17' })?.outOfMemoryErrors, 17);
 });
+
+test("a master's report lists the slaves that WAIT counts, or none if a line is unreadable", () => {
+  const slaves = {
+    ...MASTER,
+    master_repl_offset: '900',
+    connected_slaves: '2',
+    slave0: 'ip=fd00::7,port=6379,state=online,offset=600,lag=0,type=replica',
+    slave1: 'ip=10.0.0.8,port=6379,state=wait_bgsave,offset=0,lag=0',
+  };
+  assert.deepEqual(reportFrom(slaves)?.slaveLags, [{ address: '[fd00::7]:6379', bytes: 300 }]);
+  assert.equal(reportFrom({ ...slaves, slave1: 'other' })?.slaveLags, undefined);
+});

@@ -39,6 +39,14 @@ export const SERVER_ALERTS = {
     remedy: 'Wait until the slave has caught up with its master. It rejoins the sync set by itself.',
     page: 'guides/failures.md#a-slave-is-missing',
   },
+  lagging: {
+    severity: 'warning',
+    subjects: ['server'],
+    meaning: 'The slave is connected, but so far behind that it counts as missing',
+    remedy:
+      "Check the bandwidth and the MTU of the line to the slave, the slave's disk and load, and the rate of writes.",
+    page: 'guides/failures.md#a-slave-is-missing',
+  },
   resyncQueued: {
     severity: 'warning',
     subjects: ['server'],

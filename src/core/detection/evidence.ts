@@ -5,6 +5,7 @@
  */
 import { z } from 'zod';
 import type { GroupKey, NodeName, ReplicaId } from '../primitives/identifiers.ts';
+import { LIMITS } from '../primitives/limits.ts';
 import {
   countSchema,
   groupKeySchema,
@@ -140,6 +141,18 @@ export const serverReportSchema = z.object({
   goodSlaves: countSchema.optional(),
   /** Master only: how many commands it has refused at `maxmemory`, if any. Only probes fill this field in. */
   outOfMemoryErrors: countSchema.optional(),
+  /** Master only: how many writes it has refused with NOREPLICAS or MISCONF, if any. Only probes fill this field in. */
+  refusedWrites: countSchema.optional(),
+  /** Master only: how many new connections it has accepted and rejected. Only probes fill this field in. */
+  connections: z.object({ accepted: countSchema, refused: countSchema }).optional(),
+  /**
+   * Redis master only: the slaves that `WAIT` counts, each with the bytes that it has not acknowledged yet. Nodes before
+   * 0.5.0 send none.
+   */
+  slaveLags: z
+    .array(z.object({ address: z.string(), bytes: countSchema }))
+    .max(LIMITS.replicasPerGroup)
+    .optional(),
   /** How often this process was told to change a setting or a user. Only some probes fill this field in. */
   changeCount: countSchema.optional(),
   /** The server's version, clock and priority. Redis only. Nodes of the first release send none. */

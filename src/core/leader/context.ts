@@ -10,6 +10,7 @@ import { type ProbeOutcome, type ReplicaRef, replicaKey, type ServerReport } fro
 import { EvidenceStore } from '../detection/evidence-store.ts';
 import { Lateness } from '../detection/lateness.ts';
 import { LostSites } from '../detection/lost-sites.ts';
+import type { MasterProgress } from '../detection/master-progress.ts';
 import { ObserverReports, PEER_SILENT_MS } from '../detection/observer-reports.ts';
 import { WriteRates } from '../detection/write-rates.ts';
 import type {
@@ -95,6 +96,7 @@ export class Context {
     serversKept: LIMITS.groups * LIMITS.replicasPerGroup,
   });
   readonly writeRates = new WriteRates();
+  readonly progress = new Map<GroupKey, MasterProgress>();
   readonly lateness = new Lateness();
   readonly lostSites = new LostSites();
   readonly dispatcher: ControlDispatcher;

@@ -45,6 +45,8 @@ export type GroupRun = {
   /** Phase and epoch that the fields below belong to. */
   phaseKey: string;
   phaseSinceMs: number;
+  /** When this leader last proposed a change of the sync set. */
+  syncSetChangedMs: number;
   /** When the group's rules last ran. */
   supervisedMs: number;
   /**
@@ -104,6 +106,7 @@ export type GroupRun = {
 export const newGroupRun = (nowMs: number): GroupRun => ({
   phaseKey: '',
   phaseSinceMs: nowMs,
+  syncSetChangedMs: Number.NEGATIVE_INFINITY,
   supervisedMs: Number.NEGATIVE_INFINITY,
   proposedAtMs: null,
   proposedType: null,

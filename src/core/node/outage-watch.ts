@@ -1,12 +1,14 @@
 /**
- * Raises `takesNoWrites` for a group whose outage lasts, unless another critical alert explains it. Followers time
- * outages too, so that a change of leader does not delay the alert.
+ * Raises `takesNoWrites` for a group whose outage lasts, unless another critical alert explains it, and `masterFull`.
+ * Followers time outages too, so that a change of leader does not delay the alert.
  */
 
 import { isNamed } from '../alerts/board.ts';
 import { isOutage } from '../alerts/outages.ts';
 import { aboutGroup } from '../alerts/subject.ts';
 import { outageOf } from '../failover/redis/detection/outage.ts';
+import { progressOf, recordProgress } from '../failover/redis/detection/progress.ts';
+import { fullMasterText, refusingMasterText } from '../failover/redis/detection/refusing-master.ts';
 import type { Context } from '../leader/context.ts';
 import { GroupSweep } from '../leader/rules.ts';
 import type { GroupKey } from '../primitives/identifiers.ts';
@@ -51,9 +53,11 @@ export class OutageWatch {
 
   groupRemoved({ key }: BrokerGroup): void {
     this.#outages.delete(key);
+    this.#context.progress.delete(key);
   }
 
   restored(): void {
+    this.#context.progress.clear();
     for (const key of this.#outages.keys())
       if (!this.#context.state().groups.has(key)) this.#outages.delete(key);
   }
@@ -61,14 +65,21 @@ export class OutageWatch {
   #check(group: BrokerGroup, now: Instant): void {
     const context = this.#context;
     const subject = aboutGroup(group.key);
+    const progress = progressOf(context, group);
+    if (recordProgress(context, group, now) !== null && context.leads(now))
+      context.alerts.set('masterFull', subject, fullMasterText(group, progress), now);
     const message = outageOf(context, group, now);
     const raised = context.alerts.about(subject).filter(isOutage);
     const isExplained = raised.some((alert) => !isNamed(alert, 'takesNoWrites'));
     const mostMs = isExplained ? ALERT_AFTER_MS - GRACE_MS : ALERT_AFTER_MS;
     const forMs = this.#measure(group.key, message !== null, mostMs, now);
+    // A shortage or a failing disk makes the master refuse writes too. Those refusals must not page once it has ended.
+    if (isExplained || message !== null) progress.otherRefusals.end();
     if (!context.leads(now)) return;
+    const refusing = isExplained ? null : refusingMasterText(group, progress);
     const isDue = forMs >= ALERT_AFTER_MS && now.monotonicMs - context.leadingSinceMs >= GRACE_MS;
-    if (isExplained || (message === null && forMs <= ALERT_AFTER_MS - GRACE_MS))
+    if (refusing !== null) context.alerts.raise('takesNoWrites', subject, refusing, now);
+    else if (isExplained || (message === null && forMs <= ALERT_AFTER_MS - GRACE_MS))
       context.alerts.clear('takesNoWrites', subject);
     else if (message !== null && (isDue || raised.length > 0))
       context.alerts.raise('takesNoWrites', subject, message, now);

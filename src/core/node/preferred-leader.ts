@@ -18,7 +18,8 @@ import type { NodeHealth, NodesView } from './node-health.ts';
 
 /**
  * A leader keeps leading for at least this long, so that it has current reports of the other nodes: of a broken link
- * between them, and of its predecessor's handover. The witness also waits until no master has moved for this long.
+ * between them, and of its predecessor's handover. The witness also waits until no master has moved and no sync set has
+ * changed for this long, because writes are refused between a slave's admission and its attachment.
  */
 const CALM_MS = 5_000;
 /** A failover that stays in one phase for this long is stalled, and no longer delays a handover. */
@@ -43,7 +44,8 @@ function isCalm(context: Context, now: Instant): boolean {
   if (runningDrill(state) !== null || runningRotation(state) !== null) return false;
   if ([...state.groups.values()].some((group) => masterRunsScript(context, group))) return false;
   return [...context.runs.values()].every(
-    ({ move, phaseSinceMs }) => move === null && now.monotonicMs - phaseSinceMs >= CALM_MS,
+    ({ move, phaseSinceMs, syncSetChangedMs }) =>
+      move === null && now.monotonicMs - Math.max(phaseSinceMs, syncSetChangedMs) >= CALM_MS,
   );
 }
 

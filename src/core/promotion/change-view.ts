@@ -26,6 +26,10 @@ export type ReplicaState = {
   readonly awayForMs: number;
   /** The process or its host is known to be gone, so it is removed without the usual wait. */
   readonly isDead?: boolean;
+  /** The member has kept the master waiting for too long, so it counts as away even if its link is up. */
+  readonly isLagging?: boolean;
+  /** The server is late, or has not kept up for long since it was removed for its lag. Writes would wait if it joined. */
+  readonly mayLag?: boolean;
 };
 
 /**
@@ -189,10 +193,13 @@ export const isGone = ({ input, last }: ChangeView, member: SyncSetMember): bool
   return restarted(input, member) && askedMs >= granted.versionSinceMs;
 };
 
-/** Whether the member follows the master with its recorded run id, its link up and no resync under way. */
+const isLagging = (input: ChangeInput, member: SyncSetMember): boolean =>
+  stateOf(input, member.replica).isLagging === true;
+
+/** Whether the member follows the master with its recorded run id, its link up and no resync under way, and keeps up. */
 export const isLinked = (input: ChangeInput, member: SyncSetMember): boolean => {
   const state = stateOf(input, member.replica);
-  return state.reachable && state.awayForMs === 0 && !restarted(input, member);
+  return state.reachable && state.awayForMs === 0 && !restarted(input, member) && !isLagging(input, member);
 };
 
 /**
@@ -214,12 +221,12 @@ const isAway = (input: ChangeInput, last: SyncSet, member: SyncSetMember): boole
 };
 
 /**
- * The members that have been away for too long. A member in a full resync is included, which interrupts the resync,
- * only if its removal lets the linked members acknowledge writes again.
+ * The members that have been away for too long. One that lags or is in a full resync is included, which interrupts its
+ * catching up, only if its removal lets the linked members acknowledge writes again.
  */
 function awayMembers(input: ChangeInput, master: Replica, last: SyncSet): SyncSetMember[] {
-  const away = last.members.filter((member) => isAway(input, last, member));
-  const gone = away.filter((member) => !isResyncing(input, master, member));
+  const away = last.members.filter((member) => isAway(input, last, member) || isLagging(input, member));
+  const gone = away.filter((member) => isAway(input, last, member) && !isResyncing(input, master, member));
   const linked = last.members.filter((member) => isLinked(input, member)).length;
   const countOf = (members: readonly SyncSetMember[]): number =>
     acknowledgingCount({ members, rule: ruleOfMembers(input.group, master.site, members).rule });
@@ -251,6 +258,8 @@ function splitAway(
       rest = without;
     }
   }
+  if (input.group.onShortage === 'block')
+    kept.push(...rest.filter((member) => isLagging(input, member) && !kept.includes(member)));
   return { leaving, kept };
 }
 

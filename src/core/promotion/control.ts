@@ -268,7 +268,7 @@ const serverCheckSchema = z.object({
   administrators: z.array(z.string()).max(LIMITS.administratorsPerCheck),
   /** The revision of the group's users that was applied before the server was read. Left out if applying it failed. */
   usersRevision: countSchema.optional(),
-  /** How many commands this process has refused with OOM. Nodes before 0.2.0 send none. */
+  /** How many commands this process has refused with OOM. Only leaders before 0.5.0 read this field. */
   outOfMemoryErrors: countSchema.optional(),
   /** How often this process was told to change a setting or a user. */
   changeCount: countSchema.optional(),

@@ -133,13 +133,17 @@ function commitWith(view: ChangeView, joining: readonly Outsider[]): ChangeStep 
   };
 }
 
+const isBlocked = ({ last, kept }: ChangeView): boolean =>
+  kept.length > 0 || acknowledgingCount(last) > last.members.length;
+
 /**
- * Whether a server stays out of the sync set because it is drained or being removed. It joins only while writes are
- * blocked without it.
+ * Whether a server stays out of the sync set because it is drained, is being removed, or may keep the master waiting. It
+ * joins only while writes are blocked without it.
  */
-function staysOut({ group, last, kept }: ChangeView, { id, report }: Outsider): boolean {
-  const isBlocked = kept.length > 0 || acknowledgingCount(last) > last.members.length;
-  return !isBlocked && isSetAside(group, { replica: id, incarnation: report.incarnation });
+function staysOut(view: ChangeView, { id, report }: Outsider): boolean {
+  if (isBlocked(view)) return false;
+  if (stateOf(view.input, id).mayLag === true) return true;
+  return isSetAside(view.group, { replica: id, incarnation: report.incarnation });
 }
 
 /**
@@ -410,7 +414,9 @@ function commitOf(
 function removeStep(view: ChangeView): ChangeStep | null {
   if (view.leaving.length === 0 || !view.roomForChange) return null;
   const ids = view.leaving.map((member) => member.replica).join(', ');
-  const why = view.last.leaving === undefined ? 'away from the master' : 'taken out of service';
+  const areLagging = view.leaving.every(({ replica }) => stateOf(view.input, replica).isLagging === true);
+  const fault = areLagging ? 'kept the master waiting' : 'away from the master';
+  const why = view.last.leaving === undefined ? fault : 'taken out of service';
   return commitOf(view, 'remove', staying(view), `${ids} removed: ${why}`);
 }
 
@@ -468,13 +474,13 @@ export function planChange(input: ChangeInput): ChangeStep {
   if (step !== null) return step;
   if (view.kept.length > 0) {
     const ids = view.kept.map((member) => member.replica).join(', ');
-    const why = view.roomForChange
-      ? `without them, ${view.group.policy} cannot be met, and on shortage this group blocks`
-      : 'the rules in force leave no room for their removal, until members have caught up';
+    const detail = view.roomForChange
+      ? `the policy ${view.group.policy} cannot be met without ${ids}`
+      : `${ids} cannot leave the sync set until its other members have caught up`;
     return {
       kind: 'hold',
       code: 'shortage',
-      detail: `${ids} away; ${why}`,
+      detail,
       reattach: view.kept.find((member) => followsWithoutEffect(view, member)) ?? null,
     };
   }

@@ -116,6 +116,9 @@ const reportView = ({
   traits: _forTheLeader,
   mayNotTruncate: _inFailovers,
   impossible: _inItsAlert,
+  slaveLags: _inLagAlerts,
+  refusedWrites: _inWriteAlerts,
+  connections: _inConnectionAlerts,
   ...report
 }: ServerReport): ServerReportAnswer => ({
   ...report,

@@ -135,7 +135,7 @@ describe('sync set change', () => {
     const alone = { syncSets: [syncSet([A2, B2], 2, { version: 2 })] };
     const held = plan(alone, [...states]);
     assert.ok(held.kind === 'hold', held.kind);
-    assert.match(held.detail, /^b2 away; without them, cross-idc cannot be met/);
+    assert.match(held.detail, /^the policy cross-idc cannot be met without b2/);
   });
 
   test('block: a member that follows the master without effect is told again, for somebody may have attached it by hand', () => {
@@ -283,7 +283,7 @@ describe('sync set change', () => {
     const syncSets = [1, 2, 3, 4, 5].map((version) => syncSet([], 3, { version, members }));
     const held = plan({ policy: 'all', syncSets }, [[B2, away(B2)]]);
     assert.ok(held.kind === 'hold' && held.reattach === null, held.kind);
-    assert.match(held.detail, /^b2 away; the rules in force leave no room/);
+    assert.match(held.detail, /^b2 cannot leave the sync set until/);
     const unlinked = detached(B2, { follows: following(M, { linkUp: false }) });
     const again = plan({ policy: 'all', syncSets }, [[B2, unlinked]]);
     assert.ok(again.kind === 'hold' && again.reattach?.replica === B2, again.kind);

@@ -22,19 +22,16 @@ import type { BrokerGroup } from '../../state/state.ts';
 import { proposeDriftNotes } from './alignment/drift.ts';
 import { proposeCheckpoint } from './checkpoints.ts';
 import type { ServerConfirmations } from './detection/confirmation.ts';
-import {
-  hasProcessEnded,
-  isSlaveDead,
-  REMOVE_AFTER_AT_LEAST_MS,
-  removeAfterMs,
-} from './detection/dead-slave.ts';
+import { hasProcessEnded, isSlaveDead, removeAfterMs } from './detection/dead-slave.ts';
+import { progressOf, recordProgress } from './detection/progress.ts';
 import { addStep, noteFencedReturn, recordOfFailover } from './detection/records.ts';
 import { masterIncarnation, reachableReads, recordFloor, suspectMaster } from './detection/suspicion.ts';
 import { absencesOf } from './maintenance/absence-state.ts';
-import { absencesText, alertOnAbsentSlaves, shortageText } from './maintenance/absences.ts';
+import { absencesText, alertOnAbsentSlaves } from './maintenance/absences.ts';
 import { driveLinkAddresses } from './maintenance/link-addresses.ts';
 import { repairLinks } from './maintenance/link-repair.ts';
 import { driveReaders } from './maintenance/readers.ts';
+import { alertOnShortage } from './maintenance/shortage.ts';
 import { hasMaintenance } from './maintenance/tasks.ts';
 import { hasMissedTheFence } from './move-readiness.ts';
 import { keepsTail, onTailControlDone } from './old-master-tail.ts';
@@ -76,6 +73,7 @@ export function superviseActive(
   drivePendingServers(context, group, run, now);
   // Always runs, to keep alerts current and to end a failed move's write pause. Later steps use the absences found
   // here.
+  recordProgress(context, group, now);
   alertOnDrainedServers(context, group, now);
   alertOnAbsentSlaves(context, group, run, now);
   abortFailedMove(context, group, run, now);
@@ -129,6 +127,7 @@ function nextStep(context: Context, group: BrokerGroup, run: GroupRun, now: Inst
   const reads = new Map(
     reachableReads(context, group, run, now, null).map((read) => [read.replica, read.report]),
   );
+  const { acknowledgements } = progressOf(context, group);
   const replicas = new Map<ReplicaId, ReplicaState>();
   for (const { id } of group.replicas) {
     const isDead = isSlaveDead(context, group, id, now);
@@ -140,6 +139,8 @@ function nextStep(context: Context, group: BrokerGroup, run: GroupRun, now: Inst
       askedMs: own !== null && own.report === report ? own.atMs - own.answerMs : null,
       reachable: fresh !== null,
       isDead,
+      isLagging: acknowledgements.isLagging(id),
+      mayLag: acknowledgements.isLate(id) || acknowledgements.probationLeftMs(id) > 0,
       awayForMs: awayForMs(context, group, run, id, fresh, now),
     });
   }
@@ -231,7 +232,7 @@ function missingText(group: BrokerGroup, run: GroupRun, now: Instant): string {
       drainedBy === 'operator' ? commandFor(group, 'server resume', id) : commandLine('idc return', [site]);
     return [`${id} is drained until it restarts, or until you run: ${command}`];
   });
-  return [absencesText(run, now), ...drained].join('. ');
+  return [absencesText(run, now) ?? 'No server of the group is missing', ...drained].join('. ');
 }
 
 function alertOnDegraded(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
@@ -247,41 +248,8 @@ function alertOnDegraded(context: Context, group: BrokerGroup, run: GroupRun, no
   } else context.alerts.clear('degraded', aboutGroup(group.key));
 }
 
-/**
- * Why no write can be acknowledged, or null. The planner normally reports too few members with a `hold` step, but not
- * if the epoch began with too few, so that case is checked here.
- */
-function shortageOf(group: BrokerGroup, run: GroupRun, step: ChangeStep, now: Instant): string | null {
-  if (step.kind === 'hold') return `${step.detail}. ${shortageText(group, run, now)}`;
-  const set = activeSyncSet(group);
-  if (set === null || acknowledgingCount(set) <= set.members.length) return null;
-  if (now.monotonicMs - run.phaseSinceMs < REMOVE_AFTER_AT_LEAST_MS) return null;
-  return `${group.policy} cannot be met: no write is acknowledged. ${shortageText(group, run, now)}`;
-}
-
-/**
- * Raises or clears the alert that too few slaves are left for the policy. Only some steps report that, so a null
- * `message` clears the alert only if enough members are present.
- */
-function setShortageAlert(
-  context: Context,
-  group: BrokerGroup,
-  run: GroupRun,
-  message: string | null,
-  now: Instant,
-): void {
-  const set = activeSyncSet(group);
-  const isPresent = (id: ReplicaId): boolean => absencesOf(run).get(id)?.seenMs !== now.monotonicMs;
-  if (message !== null) context.alerts.raise('shortage', aboutGroup(group.key), message, now);
-  else if (
-    set === null ||
-    set.members.filter(({ replica }) => isPresent(replica)).length >= acknowledgingCount(set)
-  )
-    context.alerts.clear('shortage', aboutGroup(group.key));
-}
-
 function perform(context: Context, group: BrokerGroup, run: GroupRun, step: ChangeStep, now: Instant): void {
-  setShortageAlert(context, group, run, shortageOf(group, run, step, now), now);
+  alertOnShortage(context, group, run, step, now);
   const { key, epoch } = group;
   const master = must(masterOf(group), 'an active group has a master');
   switch (step.kind) {
@@ -435,6 +403,7 @@ function commit(
     now,
   );
   if (!isProposed) return;
+  run.syncSetChangedMs = now.monotonicMs;
   context.log('info', 'syncSet.changing', { group: group.key, version: expectedVersion + 1, detail });
   const record = recordOfFailover(context, group);
   const from = record?.from ?? null;

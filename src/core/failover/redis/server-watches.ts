@@ -12,11 +12,9 @@ export type ServerWatch = {
   /** The baseline from the first check. Null before that check. */
   first: { readonly administrators: readonly string[]; readonly fileWrites: number } | null;
   isFileSuspect: boolean;
-  /** The server's count of OOM errors at the last check. Null before the first check. */
-  outOfMemoryErrors: number | null;
   /** The server's count of changed settings and users at the last check. */
   changeCount?: number | undefined;
-  /** From this time on, a probe that shows further OOM errors or changes makes the next check due. */
+  /** From this time on, a probe that shows further changes makes the next check due. */
   recheckMs: number;
   /**
    * The version of pollux's accounts that the last check was to install, and the version that a check has confirmed.

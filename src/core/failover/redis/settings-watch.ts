@@ -13,7 +13,6 @@ import { isLockedOut, LOCKED_OUT, type Observation } from '../../detection/evide
 import type { Context } from '../../leader/context.ts';
 import type { GroupRun } from '../../leader/group-run.ts';
 import { commandFor } from '../../primitives/command-line.ts';
-import { counted } from '../../primitives/figure-text.ts';
 import type { Incarnation, ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
@@ -78,12 +77,6 @@ function checkIntervalMs(context: Context, isMaster: boolean): number {
   return Math.min(longestMs, LOOK_EVERY_MS + msPerGroup * furtherGroups);
 }
 
-/** A master that refuses writes at `maxmemory` is checked at the shortest interval, however large the tier is. */
-function checkSoonIfFull(context: Context, group: BrokerGroup, watch: ServerWatch, now: Instant): void {
-  const errors = group.master && context.freshReport(group, group.master, now)?.outOfMemoryErrors;
-  if (errors && errors !== watch.outOfMemoryErrors && now.monotonicMs >= watch.recheckMs) watch.dueMs = 0;
-}
-
 /** Brings a server's next check forward if a probe shows that a setting or user was changed since the last one. */
 export function noticeChanges(context: Context, { ref, outcome }: Observation): void {
   if (outcome.kind !== 'answered' || outcome.report.changeCount === undefined) return;
@@ -106,7 +99,6 @@ export function watchServers(context: Context, group: BrokerGroup, run: GroupRun
     const incarnation = id === null ? null : context.seenIncarnation(group.key, id);
     if (id === null || incarnation === null) continue;
     const watch = watchOf(run, id, incarnation, version);
-    if (id === group.master) checkSoonIfFull(context, group, watch, now);
     const renewsFile = id === outdated;
     // A check also installs accounts and users in memory, so a change of either makes all checks due.
     const isAsked = watch.askedAccounts === version && watch.askedUsersRevision === usersRevision;
@@ -192,7 +184,6 @@ function watchOf(
     incarnation,
     first: null,
     isFileSuspect: false,
-    outOfMemoryErrors: null,
     recheckMs: dueMs,
     askedAccounts: version,
     confirmedAccounts: null,
@@ -284,12 +275,8 @@ export function serverChecked(
     ...newOnes.map(administratorFinding),
   ];
   show(context, group, run, now);
-  const errors = check.outOfMemoryErrors ?? 0;
-  const refused = errors - (watch.outOfMemoryErrors ?? errors);
-  if (replica === group.master) noteOutOfMemory(context, group, replica, refused, now);
-  // Only the next check can clear these alerts.
-  if (refused > 0 || watch.findings.length > 0) watch.dueMs = Math.min(watch.dueMs, watch.recheckMs);
-  watch.outOfMemoryErrors = errors;
+  // Only the next check can clear the alert.
+  if (watch.findings.length > 0) watch.dueMs = Math.min(watch.dueMs, watch.recheckMs);
   watch.changeCount = check.changeCount;
   for (const finding of watch.findings) {
     if (!finding.mended) continue;
@@ -345,17 +332,4 @@ function show(context: Context, group: BrokerGroup, run: GroupRun, now: Instant)
     lines.length === 0 ? null : lines.join('. '),
     now,
   );
-}
-
-/** Alerts if the master has refused writes at `maxmemory` since the last check. */
-function noteOutOfMemory(
-  context: Context,
-  group: BrokerGroup,
-  replica: ReplicaId,
-  refused: number,
-  now: Instant,
-): void {
-  const raiseLimit = commandFor(group, 'group align', { set: 'maxmemory=BYTES' });
-  const message = `Master ${replica} has reached maxmemory, and has refused ${counted(refused, 'write')} since the last check. Delete keys, or give it more memory: ${raiseLimit}`;
-  context.alerts.set('masterFull', aboutGroup(group.key), refused > 0 ? message : null, now);
 }

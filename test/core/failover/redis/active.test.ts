@@ -68,7 +68,7 @@ describe('supervise active', () => {
     const version = versionOf(tier)?.version;
     tier.servers.kill(B1);
     tier.until(() => tier.alerts.includes('shortage'), 'alert', 6_000);
-    assert.match(tier.alert('shortage'), /b1 away/);
+    assert.match(tier.alert('shortage'), /cannot be met without b1/);
     tier.tier.run(3_000);
     assert.equal(versionOf(tier)?.version, version);
     assert.deepEqual(tier.members, [A2, B1]);

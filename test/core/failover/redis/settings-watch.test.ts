@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { LIMITS } from '../../../../src/core/primitives/limits.ts';
 import type { ControlAction, ControlOutcome, ServerCheck } from '../../../../src/core/promotion/control.ts';
 import { adoptedGroup, type GroupTier } from './adopted-group.ts';
-import { A2, B1, type FakeServer, M } from './fake-servers.ts';
+import { A2, B1, M } from './fake-servers.ts';
 
 type Check = Extract<ControlAction, { kind: 'check' }>;
 
@@ -46,34 +46,6 @@ test('every server is looked at in its turn, slowly, and against what was grante
   assert.deepEqual(action?.master?.producer.timeFence, { minimumSlaves: 1, maximumLagSeconds: 3 });
   assert.ok(looks.every(({ replica, action: one }) => (one.master === null) === (replica !== M)));
   assert.deepEqual(tier.alerts, []);
-});
-
-test('a master is named as full while its count of OOM errors grows', () => {
-  const errors = { count: 40, growth: 0 };
-  const { tier } = watched((replica) => {
-    if (replica === M) errors.count += errors.growth;
-    return { outOfMemoryErrors: errors.count };
-  });
-  tier.tier.run(25_000);
-  assert.deepEqual(tier.alerts, []);
-  errors.growth = 3;
-  tier.until(() => tier.alerts.length > 0, 'the alert', 12_000);
-  assert.match(tier.alert('deviation'), /has reached maxmemory, and has refused 3 writes/);
-  errors.growth = 0;
-  tier.until(() => tier.alerts.length === 0, 'its end', 12_000);
-});
-
-test('in a tier whose checks are minutes apart, a probe shows that a master is full', (t) => {
-  let outOfMemoryErrors = 0;
-  const { tier, looks } = watched(() => ({ outOfMemoryErrors }));
-  const report = tier.servers.report.bind(tier.servers);
-  t.mock.method(tier.servers, 'report', (server: FakeServer) => ({ ...report(server), outOfMemoryErrors }));
-  Object.defineProperty(tier.tier.loop(tier.leader).state().groups, 'size', { value: 100 });
-  tier.tier.run(40_000);
-  assert.equal(looks.filter(({ replica }) => replica === M).length, 1);
-  outOfMemoryErrors = 3;
-  tier.until(() => tier.alerts.length > 0, 'the alert', 1_000);
-  tier.until(() => tier.alerts.length === 0, 'its end', 12_000);
 });
 
 test('what is found stands as an alert until it is found gone, and what was put right is in the history once', () => {

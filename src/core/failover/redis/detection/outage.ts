@@ -1,8 +1,9 @@
 /**
- * Judges whether a group can take writes, from its committed phase and its servers' reports. The judgement does not
- * depend on the alerts of the failover rules, so it also finds an outage that none of those rules has foreseen.
+ * Judges whether a group can take writes, from its committed phase and its master's progress, and only then looks for
+ * the cause. So it also finds an outage that none of the failover rules has foreseen.
  */
 
+import { ACKNOWLEDGED_WITHIN_MS } from '../../../detection/acknowledgements.ts';
 import { type ServerReport, wasNotAsked } from '../../../detection/evidence.ts';
 import { isReceiving } from '../../../detection/suspicion.ts';
 import type { Context } from '../../../leader/context.ts';
@@ -11,6 +12,7 @@ import type { Instant } from '../../../primitives/instant.ts';
 import { acknowledgingCount, activeSyncSet, isLostToOtherTier, masterOf } from '../../../state/queries.ts';
 import type { BrokerGroup, GroupPhase, Replica, SyncSet } from '../../../state/state.ts';
 import { heldAdvice } from './master-texts.ts';
+import { neededAcknowledgements, recordProgress } from './progress.ts';
 
 type Subject = {
   readonly context: Context;
@@ -29,10 +31,10 @@ export function outageOf(context: Context, group: BrokerGroup, now: Instant): st
   const report = context.freshReport(group, master.id, now);
   const fault = report === null ? faultOfSilentMaster(subject) : faultOfMaster(subject, report);
   if (fault !== null)
-    return `Master ${master.id} (${master.endpoints.client}) ${fault}. ${heldAdvice(context, group, now)}`;
+    return `Clients cannot write to ${group.key}, as far as the nodes can tell: master ${master.id} (${master.endpoints.client}) ${fault}. ${heldAdvice(context, group, now)}`;
   const set = activeSyncSet(group);
   if (set === null || group.watchOnly) return null;
-  return missingAcknowledgements(subject, set, report) ?? missingGrant(subject, set);
+  return missingAcknowledgements(subject, set) ?? missingGrant(subject, set);
 }
 
 type UnderWay = Exclude<GroupPhase, { kind: 'active' }>;
@@ -46,7 +48,7 @@ function stalledText(context: Context, group: BrokerGroup, phase: UnderWay): str
     candidate === undefined
       ? 'If that cannot be repaired'
       : `Repair ${candidate}, or stop it. If that does not help`;
-  return `The change of master is stalled: ${awaitedText(context, group, phase)} ('${show}'). ${repair}, force a failover: ${force}`;
+  return `Clients cannot write to ${group.key}, because the change of master is stalled: ${awaitedText(context, group, phase)} ('${show}'). ${repair}, force a failover: ${force}`;
 }
 
 function awaitedText(context: Context, group: BrokerGroup, phase: UnderWay): string {
@@ -87,28 +89,25 @@ function faultOfSilentMaster({ context, group, master, now }: Subject): string |
   return feedsSlave ? null : 'answers no pollux node, and no slave is known to receive from it';
 }
 
-function missingAcknowledgements(
-  subject: Subject,
-  set: SyncSet,
-  ofMaster: ServerReport | null,
-): string | null {
+/** Whether a member's own report fails to show that it receives from the master. */
+function seemsAbsent({ context, group, master, now }: Subject, replica: Replica['id']): boolean {
+  const report = context.freshReport(group, replica, now);
+  if (report !== null) return !receivesFrom(master, report) || report.impossible?.kind === 'frozen';
+  return !wasNotAsked(context.evidenceStore.of({ group: group.key, replica })?.newest.outcome);
+}
+
+function missingAcknowledgements(subject: Subject, set: SyncSet): string | null {
   const { context, group, master, now } = subject;
-  const needed = set.leaving?.k ?? acknowledgingCount(set);
-  // A slave that no node reaches may still acknowledge writes. Only the master's count of good slaves shows whether it
-  // does.
-  const counted = ofMaster?.goodSlaves;
-  const absent = set.members.filter(({ replica }) => {
-    const report = context.freshReport(group, replica, now);
-    if (report !== null) return !receivesFrom(master, report) || report.impossible?.kind === 'frozen';
-    const outcome = context.evidenceStore.of({ group: group.key, replica })?.newest.outcome;
-    return counted === undefined && !wasNotAsked(outcome);
-  });
-  const present = Math.min(set.members.length - absent.length, counted ?? Infinity);
-  if (present >= needed) return null;
-  const names = absent.map(({ replica }) => replica).join(', ') || 'the slaves';
+  const watch = recordProgress(context, group, now)?.acknowledgements;
+  if (watch?.verdict === 'inTime') return null;
+  const needed = neededAcknowledgements(group);
+  const members = set.members.map(({ replica }) => replica);
+  const suspects = members.filter((id) => watch?.isLate(id) === true || seemsAbsent(subject, id));
+  // The slaves' reports decide only if the master cannot be read, or does not list its slaves' acknowledgements.
+  if (watch?.verdict !== 'late' && members.length - suspects.length >= needed) return null;
   return (
-    `Each write needs the acknowledgement of ${needed} of the slaves, and master ${master.id} is known to get ${present}. ` +
-    `Check ${names}, and the network to ${master.endpoints.replication} in both directions. See: ${commandFor(group, 'group show')}`
+    `Clients of ${group.key} get no write acknowledged in time: each write needs ${needed} of the slaves, and fewer are known to answer master ${master.id} within ${ACKNOWLEDGED_WITHIN_MS / 1_000} s. ` +
+    `Check ${suspects.join(', ') || 'the slaves'}, and the network to ${master.endpoints.replication} in both directions. See: ${commandFor(group, 'group show')}`
   );
 }
 
@@ -121,5 +120,5 @@ function missingGrant({ context, group, master, now }: Subject, set: SyncSet): s
   // Older sync sets are dropped only after the master has the new user. So if only one sync set is left, the user
   // exists.
   if (run === undefined || group.syncSets.length === 1 || run.granted?.version === set.version) return null;
-  return `Master ${master.id} has not confirmed sync set ${set.version}, under which producers write. ${heldAdvice(context, group, now)}`;
+  return `The SDK's producers cannot write to ${group.key}: master ${master.id} has not confirmed sync set ${set.version}, under which they log in. ${heldAdvice(context, group, now)}`;
 }

@@ -3,9 +3,11 @@
  * its log. So the cause is inferred from the counters of both ends, and each text names the figures that it rests on.
  */
 
+import type { AcknowledgementWatch } from '../../../detection/acknowledgements.ts';
 import type { ProbeOutcome, ServerReport } from '../../../detection/evidence.ts';
 import { isReceiving, silentLinkForMs } from '../../../detection/suspicion.ts';
 import { commandFor } from '../../../primitives/command-line.ts';
+import { durationText } from '../../../primitives/figure-text.ts';
 import type { LinkEnd } from '../../../promotion/maintenance.ts';
 import type { BrokerGroup, Replica } from '../../../state/state.ts';
 import type { LinkFindings } from './absence-state.ts';
@@ -22,6 +24,7 @@ export const ABSENCE_SUMMARIES = {
   resyncQueued: 'waits for its turn to resync',
   notAttached: 'follows no server of its group',
   catchingUp: 'is catching up',
+  lagging: 'is connected, but has not kept up with the writes',
   silentLink: 'receives nothing on a link that says "up"',
   resyncing: 'is in a full resync',
   outputBuffer: 'resyncs without end, because the output buffer is too small',
@@ -80,6 +83,22 @@ export function diagnoseDetached(report: ServerReport, isQueued: boolean): Diagn
   return isQueued
     ? { cause: 'resyncQueued', advice: `Too many other servers are resyncing. ${JOINS_BY_ITSELF}` }
     : { cause: 'notAttached', advice: 'pollux keeps trying. The log of the leading node says what fails' };
+}
+
+/** Diagnoses a slave that keeps the master waiting, or was removed for that. Null for any other slave. */
+export function diagnoseLag(
+  id: Replica['id'],
+  upstream: Replica,
+  watch: AcknowledgementWatch,
+): Diagnosis | null {
+  const check = `Check the bandwidth and the MTU of the line from ${upstream.id}, the slave's disk and load, and who writes so much`;
+  if (watch.isLagging(id)) return { cause: 'lagging', advice: check };
+  const leftMs = watch.probationLeftMs(id);
+  if (leftMs === 0) return null;
+  return {
+    cause: 'lagging',
+    advice: `It rejoins once it has kept up for another ${durationText(leftMs)}. ${check}`,
+  };
 }
 
 /** The size of the output buffer at which an upstream disconnects a replica. Infinite if there is no limit. */

@@ -41,7 +41,7 @@ export type LinkRepair = {
   sawSnapshot: boolean;
 };
 
-/** A slave that acknowledges no writes, because it is outside the sync set or receives nothing on its link. */
+/** A slave that acknowledges no writes, because it is outside the sync set, lags, or receives nothing on its link. */
 export type Absence = {
   /** When the slave was last seen to be absent. */
   seenMs: number;

@@ -9,17 +9,18 @@ import { LOCKED_OUT, type ServerReport, wasNotAsked } from '../../../detection/e
 import { isReceiving, silentLinkForMs } from '../../../detection/suspicion.ts';
 import type { Context } from '../../../leader/context.ts';
 import type { GroupRun } from '../../../leader/group-run.ts';
-import { commandFor } from '../../../primitives/command-line.ts';
 import type { ReplicaId } from '../../../primitives/identifiers.ts';
 import type { Instant } from '../../../primitives/instant.ts';
 import { isMember } from '../../../promotion/change-view.ts';
 import { isSetAside } from '../../../promotion/draining.ts';
 import { activeSyncSet } from '../../../state/queries.ts';
 import type { BrokerGroup, Replica } from '../../../state/state.ts';
+import { progressOf } from '../detection/progress.ts';
 import {
   ABSENCE_SUMMARIES,
   type Diagnosis,
   diagnoseDetached,
+  diagnoseLag,
   diagnoseLink,
   diagnoseProbe,
 } from './absence-causes.ts';
@@ -59,8 +60,11 @@ export function alertOnAbsentSlaves(context: Context, group: BrokerGroup, run: G
   for (const slave of group.replicas) {
     if (slave.id === group.master) continue;
     const report = context.freshReport(group, slave.id, now);
-    const isPresent = acknowledges(group, slave.id, report) || isDrained(group, slave.id, report);
-    if (isPresent && !absences.has(slave.id)) continue;
+    const isLagging = progressOf(context, group).acknowledgements.isLagging(slave.id);
+    const isPresent =
+      !isLagging && (acknowledges(group, slave.id, report) || isDrained(group, slave.id, report));
+    const isNew = !absences.has(slave.id);
+    if (isPresent && isNew) continue;
     const absence = absences.get(slave.id) ?? newAbsence(nowMs);
     absences.set(slave.id, absence);
     if (report !== null) noteSilence(absence, report, nowMs);
@@ -71,7 +75,10 @@ export function alertOnAbsentSlaves(context: Context, group: BrokerGroup, run: G
     }
     absence.seenMs = nowMs;
     const answersAgain = report !== null && absence.shown?.cause === 'noAnswer';
-    if (answersAgain || nowMs >= absence.alertDueMs) reword(context, group, slave, absence, now);
+    // A lag has already lasted for seconds when it is found.
+    const beginsToLag = isLagging && isNew;
+    if (answersAgain || beginsToLag || nowMs >= absence.alertDueMs)
+      reword(context, group, slave, absence, now);
   }
 }
 
@@ -105,7 +112,9 @@ function diagnose(
   if (upstream === null)
     return diagnoseDetached(report, now.monotonicMs - (absence.queuedMs ?? -Infinity) < REWORD_EVERY_MS);
   const findings = absence.repair?.upstream === upstream.id ? absence.repair.findings : NO_FINDINGS;
-  return diagnoseLink(group, report, upstream, findings);
+  const { acknowledgements } = progressOf(context, group);
+  const lag = isReceiving(report) ? diagnoseLag(id, upstream, acknowledgements) : null;
+  return lag ?? diagnoseLink(group, report, upstream, findings);
 }
 
 /** Whether another alert already explains why the server is outside the sync set. */
@@ -127,7 +136,9 @@ function reword(context: Context, group: BrokerGroup, slave: Replica, absence: A
   const summary = ABSENCE_SUMMARIES[cause];
   absence.shown = { cause, summary };
   const isKept = activeSyncSet(group)?.members.some(({ replica }) => replica === id) === true;
-  const standing = isKept ? 'acknowledges nothing' : 'is outside of the sync set';
+  const standing = isKept
+    ? `acknowledges nothing${cause === 'lagging' ? ' in time' : ''}`
+    : 'is outside of the sync set';
   const message = `${id} (${endpoints.client}) ${standing}: it ${summary}. ${advice}`;
   context.alerts.raise(cause, aboutServer(group.key, id), message, now);
 }
@@ -148,17 +159,10 @@ export function forgetAbsences(context: Context, group: BrokerGroup, run: GroupR
   context.alerts.clear(['degraded', 'shortage', 'masterFull'], aboutGroup(group.key));
 }
 
-/** Lists the absent slaves with their causes, for alerts about the whole group. */
-export function absencesText(run: GroupRun, now: Instant): string {
+/** Lists the absent slaves with their causes, for alerts about the whole group. Null if none is known. */
+export function absencesText(run: GroupRun, now: Instant): string | null {
   const lines = [...absencesOf(run)]
     .filter(([, { seenMs }]) => seenMs === now.monotonicMs)
     .map(([id, { shown }]) => `${id} ${shown?.summary ?? 'does not acknowledge'}`);
-  return lines.length > 0 ? lines.join('; ') : 'No server of the group is missing';
-}
-
-/** Lists the absent slaves for a group whose writes are blocked, with the command that unblocks them. */
-export function shortageText(group: BrokerGroup, run: GroupRun, now: Instant): string {
-  if (group.onShortage !== 'block') return absencesText(run, now);
-  const degrade = commandFor(group, 'group set', { 'on-shortage': 'degrade' });
-  return `${absencesText(run, now)}. Writes go on by themselves once enough slaves acknowledge. If the writes cannot wait, accept fewer copies: ${degrade}`;
+  return lines.length > 0 ? lines.join('; ') : null;
 }
