@@ -10,6 +10,7 @@ import { gateway } from './gateway.ts';
 import { governance } from './governance.ts';
 import { idle } from './idle.ts';
 import { mass } from './mass.ts';
+import { memory } from './memory.ts';
 import { nearness } from './nearness.ts';
 import { policies } from './policies.ts';
 import { protection } from './protection.ts';
@@ -38,6 +39,7 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   idle,
   fleet,
   state,
+  memory,
   sdk,
   gateway,
   sentinel,
