@@ -31,7 +31,8 @@ const backupOf = ({ store }: Ledger, takenAt = NIGHT): Backup => ({
   header: { tierId: store.tierId ?? '', node: nodeName('a'), release: '1', takenAt, index: 1, stale: false },
   state: restoreSnapshot(encodeSnapshot(store)),
 });
-const founded = (): Ledger => new Ledger().accept({ ...bootstrap, tierId: 'tier-2' });
+const founded = (featureLevel?: number): Ledger =>
+  new Ledger(featureLevel).accept({ ...bootstrap, tierId: 'tier-2' });
 const newTier = (): Ledger => founded().accept({ type: 'tier.raiseLevel', level: 2 });
 
 /** Carries the plan out. Returns its steps in words, or the code of its refusal. */
@@ -130,7 +131,7 @@ test('a takeover is refused with a wrong clock, a wrong epoch or an unfinished u
   assert.equal(restore(backupOf(currentMaster(), '2026-02-01T00:00:00.000Z'), newTier()), 'staleEpoch');
   assert.equal(restore(night, newTier(), { epoch: 1 }), 'staleEpoch');
   assert.equal(restore(night, newTier(), { epoch: 2 ** 31 }), 'limitReached');
-  assert.equal(restore(night, founded()), 'upgradeUnfinished');
+  assert.equal(restore(night, founded(0)), 'upgradeUnfinished');
 });
 
 test('a restored broker set keeps its unclean election', () => {
@@ -245,7 +246,7 @@ test('overwriting takes back settings of topics and consumer groups, and pauses 
 });
 
 test('after the restore of an older backup, no consumer is refused and no message is trimmed', () => {
-  const night = backupOf(currentMaster().accept(addTopic('paid')));
+  const night = backupOf(currentMaster(0).accept(addTopic('paid')));
   const tier = founded().accept(strict);
   restore(night, tier);
   assert.equal(tier.store.refusesUndeclared, false);

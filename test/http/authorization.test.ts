@@ -6,14 +6,13 @@ import { get, type IncomingMessage } from 'node:http';
 import { afterEach, test } from 'node:test';
 import { ENDPOINTS } from '../../src/contract/endpoints.ts';
 import { accepted } from '../../src/core/primitives/refusal.ts';
-import { FEATURE_LEVEL } from '../../src/core/state/state-parts.ts';
 import { provenSessionId, SESSION_SECRET_HEADER } from '../../src/core/streams/session-proof.ts';
 import { type HttpListenerPorts, OPEN_ACCESS } from '../../src/http/endpoint.ts';
 import { PULSE_LIMITS } from '../../src/http/pulse/limits.ts';
 import { reportOf } from '../core/sessions/fixture.ts';
 import { roomyGuard } from '../net/inbound/roomy-guard.ts';
 import { eventually } from '../support/eventually.ts';
-import { fakeNode, must, TOKEN } from './fake-node.ts';
+import { fakeNode, TOKEN } from './fake-node.ts';
 import { closeListeners, openListener } from './listener-fixture.ts';
 
 afterEach(closeListeners);
@@ -22,7 +21,6 @@ const NEW_TOKEN = 'a-new-token-of-a-test-0123456789-abcdef';
 
 function open(ports: Partial<HttpListenerPorts> = {}) {
   const node = fakeNode();
-  must(node.apply({ type: 'tier.raiseLevel', level: FEATURE_LEVEL }));
   const orders = { orders: 'o', consumer: null, routesIndex: 0, problems: [], wallMs: 0 };
   node.answer = () => accepted({ kind: 'sessionOrders', orders });
   return openListener(node, undefined, undefined, undefined, ports);

@@ -32,15 +32,17 @@ import {
   topicName,
 } from '../../src/core/primitives/identifiers.ts';
 import { accepted } from '../../src/core/primitives/refusal.ts';
-import { createMetadata } from '../../src/core/state/apply.ts';
-import { announcedBy, type Command } from '../../src/core/state/command.ts';
+import { announcedBy, type Command, checkLevel } from '../../src/core/state/command.ts';
+import { decodeCommand, encodeCommand } from '../../src/core/state/command-codec.ts';
+import type { MutableMetadata } from '../../src/core/state/state.ts';
 import type { PeerRelease } from '../../src/core/state/tier/upgrade.ts';
 import { applyCommand } from '../core/state/apply-command.ts';
+import { dropDefaultLevelFor, testStore } from '../core/state/test-store.ts';
 
 export const TOKEN = 'open-sesame';
 
 export class FakeNode implements NodeApi {
-  readonly store = createMetadata();
+  readonly store: MutableMetadata;
   readonly submitted: ClientRequest[] = [];
   readonly heard: BrokerHeard[] = [];
   readonly listeners = new Set<(event: TierEvent) => void>();
@@ -64,6 +66,10 @@ export class FakeNode implements NodeApi {
     throw new Error(`no answer is set for ${request.type}`);
   };
   #revision = 0;
+
+  constructor(featureLevel?: number) {
+    this.store = testStore(featureLevel);
+  }
 
   state = () => this.store;
   routesRevision = () => this.#revision;
@@ -134,7 +140,10 @@ export class FakeNode implements NodeApi {
 
   async submit(request: ClientRequest): Promise<ClientReply> {
     this.submitted.push(request);
-    return request.type === 'propose' ? this.apply(request.command) : this.answer(request);
+    if (request.type !== 'propose') return this.answer(request);
+    // As at a node, the feature level has to allow a proposal, and what is applied is its decoded log entry.
+    const allowed = checkLevel(request.command, this.store.featureLevel);
+    return allowed.ok ? this.apply(decodeCommand(encodeCommand(request.command))) : allowed;
   }
 
   subscribe(listener: (event: TierEvent) => void): () => void {
@@ -152,6 +161,7 @@ export class FakeNode implements NodeApi {
   }
 
   apply(command: Command): ClientReply {
+    dropDefaultLevelFor(command, this.store);
     const index = this.store.appliedIndex + 1;
     const result = applyCommand(this.store, command, { index, term: 1 });
     if (!result.ok) return result;
@@ -263,8 +273,8 @@ export function addActiveGroup(
   );
 }
 
-export function fakeNode(): FakeNode {
-  const node = new FakeNode();
+export function fakeNode(featureLevel?: number): FakeNode {
+  const node = new FakeNode(featureLevel);
   must(
     node.apply({
       type: 'tier.bootstrap',

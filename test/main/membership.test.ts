@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { type NodeName, nodeName, siteName } from '../../src/core/primitives/identifiers.ts';
 import type { RaftEntry, RestoredLog } from '../../src/core/raft/types.ts';
-import { createMetadata } from '../../src/core/state/apply.ts';
 import type { Command } from '../../src/core/state/command.ts';
 import { encodeCommand } from '../../src/core/state/command-codec.ts';
 import {
@@ -14,6 +13,7 @@ import {
 } from '../../src/main/membership.ts';
 import { applyCommand } from '../core/state/apply-command.ts';
 import { encodeSnapshot } from '../core/state/encoded-state.ts';
+import { testStore } from '../core/state/test-store.ts';
 
 const SITES = { 'node-a': 'idc-a', 'node-b': 'idc-b', 'node-w': 'witness' } as const;
 const voter = (name: string, site: string = SITES[name as keyof typeof SITES] ?? 'idc-a'): Voter => ({
@@ -48,7 +48,7 @@ const logOf = (entries: readonly RaftEntry[], votedFor: NodeName | null = null, 
 });
 
 const snapshotOf = (members: readonly Voter[]): RestoredLog => {
-  const state = createMetadata();
+  const state = testStore();
   applyCommand(state, founding(members), { index: 2, term: 1 });
   return {
     hardState: { term: 1, votedFor: null, commitIndex: 2 },

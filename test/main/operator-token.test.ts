@@ -4,10 +4,10 @@ import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
-import { createMetadata } from '../../src/core/state/apply.ts';
 import type { Configuration } from '../../src/main/config.ts';
 import { configurationSchema, type SecretSource } from '../../src/main/config-schema.ts';
 import { announceWhenValid, secretOf, tokenCandidate } from '../../src/main/operator-token.ts';
+import { testStore } from '../core/state/test-store.ts';
 
 describe('operator token', () => {
   const directory = mkdtempSync(join(tmpdir(), 'pollux-token-'));
@@ -30,7 +30,7 @@ describe('operator token', () => {
 
   test('a configured token is neither printed nor copied', () => {
     const candidate = tokenCandidate('sesame', 5);
-    const store = createMetadata();
+    const store = testStore();
     store.tokens.set(candidate.record.id, candidate.record);
     const printed: string[] = [];
     assert.equal(
@@ -47,7 +47,7 @@ describe('operator token', () => {
 
   test('only the node whose token the tier took prints it and keeps a copy, for its owner alone', () => {
     const candidate = tokenCandidate(null, 5);
-    const store = createMetadata();
+    const store = testStore();
     const printed: string[] = [];
     const announce = () =>
       announceWhenValid(store, candidate, directory, {

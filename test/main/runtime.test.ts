@@ -13,9 +13,9 @@ import {
   term,
 } from '../../src/core/primitives/identifiers.ts';
 import { accepted } from '../../src/core/primitives/refusal.ts';
-import { createMetadata } from '../../src/core/state/apply.ts';
 import { LONGEST_HOLD_MS } from '../../src/main/held-replies.ts';
 import { type RunnableLoop, Runtime } from '../../src/main/runtime.ts';
+import { testStore } from '../core/state/test-store.ts';
 
 const SELF = nodeName('node-a');
 const PEER = nodeName('node-b');
@@ -59,7 +59,7 @@ function scenery(
       depth -= 1;
       return effects;
     },
-    state: () => createMetadata(),
+    state: () => testStore(),
     tierTime: (machine) => machine,
     nodeFindings: () => [],
     stateBytes: () => assert.fail('nobody asks'),
@@ -150,7 +150,7 @@ test('until it is started, a node keeps still and says so', async () => {
 });
 
 test('listeners hear of each input that has applied something, until they leave', () => {
-  const store = createMetadata();
+  const store = testStore();
   const { runtime, loop, fromPeer } = scenery(({ kind }) => {
     if (kind === 'peer') store.appliedIndex += 1;
     return [];
@@ -169,7 +169,7 @@ test('listeners hear of each input that has applied something, until they leave'
 
 for (const event of ['the change is applied', 'the longest hold is over', 'the node stops'] as const)
   test(`a follower holds the reply to a committed change until ${event}`, async () => {
-    const store = createMetadata();
+    const store = testStore();
     const reply = accepted({ kind: 'committed', index: 2 } as const);
     const { runtime, loop, fromPeer, passTime } = scenery((input) => {
       if (input.kind === 'peer') store.appliedIndex += 1;

@@ -4,7 +4,6 @@ import type { PeerMessage } from '../../src/core/node/ports.ts';
 import { type NodeName, nodeName, siteName } from '../../src/core/primitives/identifiers.ts';
 import { accepted } from '../../src/core/primitives/refusal.ts';
 import type { RestoredLog } from '../../src/core/raft/types.ts';
-import { createMetadata } from '../../src/core/state/apply.ts';
 import type { Command } from '../../src/core/state/command.ts';
 import { encodeCommand } from '../../src/core/state/command-codec.ts';
 import type { TierMember } from '../../src/core/state/state.ts';
@@ -12,6 +11,7 @@ import type { PeerSeen } from '../../src/main/join-gate.ts';
 import { membershipOf, type Voter } from '../../src/main/membership.ts';
 import type { RunnableLoop } from '../../src/main/runtime.ts';
 import { takePart } from '../../src/main/taking-part.ts';
+import { testStore } from '../core/state/test-store.ts';
 import { recordingLogger } from '../platform/recording-logger.ts';
 
 const [A, B, W, X, Y] = ['node-a', 'node-b', 'node-w', 'node-x', 'node-y'].map(
@@ -44,7 +44,7 @@ function nodeWith(nodes: readonly Voter[], held: RestoredLog, peer: PeerSeen) {
   const happened: string[] = [];
   const fatal: string[] = [];
   const listeners = new Set<() => void>();
-  const state = createMetadata();
+  const state = testStore();
   const logger = recordingLogger();
   let fromPeer: (from: NodeName, message: PeerMessage) => void = () => undefined;
   let forwardId = 0;

@@ -54,7 +54,7 @@ describe('tier ties', () => {
   }
 
   test('once the tier is known, the directory is bound, the token printed once, and the mark left', async () => {
-    const nodeApi = fakeNode();
+    const nodeApi = fakeNode(0);
     nodeApi.current = false;
     const seen = tie(nodeApi);
     await eventually('the directory is bound', () => seen.bound.length > 0);
@@ -71,7 +71,7 @@ describe('tier ties', () => {
     const current = { connected: true, release: '1.2.3', featureLevel: FEATURE_LEVEL };
     const other = nodeName('node-b');
     const witness = nodeName('node-w');
-    const nodeApi = fakeNode();
+    const nodeApi = fakeNode(0);
     nodeApi.peers = new Map([[other, current]]);
     tie(nodeApi, undefined, 'tier-1');
     await eventually('the mark is left', () => nodeApi.store.joined.has(SELF));
@@ -82,7 +82,7 @@ describe('tier ties', () => {
     assert.equal(nodeApi.store.refusesUndeclared, true);
 
     untie();
-    const joined = fakeNode();
+    const joined = fakeNode(0);
     joined.peers = nodeApi.peers;
     tie(joined, undefined, 'the tier that it would have founded');
     await eventually('the mark is left', () => joined.store.joined.has(SELF));
@@ -91,7 +91,7 @@ describe('tier ties', () => {
   });
 
   test('--auto-declare allows undeclared consumer groups, in a new tier and in one that refused them', async () => {
-    const founder = fakeNode();
+    const founder = fakeNode(0);
     const current = { connected: true, release: '1.2.3', featureLevel: FEATURE_LEVEL };
     founder.peers = new Map(['node-b', 'node-w'].map((name) => [nodeName(name), current]));
     founder.answer = () => accepted({ kind: 'current', index: 1 });
@@ -100,7 +100,7 @@ describe('tier ties', () => {
     assert.deepEqual([founder.store.refusesUndeclared, founder.store.changes], [false, []]);
 
     untie();
-    const strict = fakeNode();
+    const strict = fakeNode(0);
     strict.apply({ type: 'tier.raiseLevel', level: FEATURE_LEVEL, refusesUndeclared: true });
     strict.answer = founder.answer;
     tie(strict, undefined, 'another tier', true);
@@ -109,7 +109,7 @@ describe('tier ties', () => {
   });
 
   test('a mark that is refused is asked for again', async () => {
-    const nodeApi = fakeNode();
+    const nodeApi = fakeNode(0);
     let refusals = 0;
     const take = nodeApi.submit.bind(nodeApi);
     nodeApi.submit = async (request) => {
@@ -122,7 +122,7 @@ describe('tier ties', () => {
   });
 
   test('a node that finds the mark of another directory has lost its disk', async () => {
-    const nodeApi = fakeNode();
+    const nodeApi = fakeNode(0);
     nodeApi.store.joined.set(SELF, 'directory-0');
     nodeApi.answer = () => accepted({ kind: 'current', index: 1 });
     const seen = tie(nodeApi);
@@ -135,7 +135,7 @@ describe('tier ties', () => {
   });
 
   test('a node that was let in again finds the mark of its former directory until it has caught up', async () => {
-    const nodeApi = fakeNode();
+    const nodeApi = fakeNode(0);
     nodeApi.store.joined.set(SELF, 'directory-0');
     let looks = 0;
     nodeApi.answer = () => {
@@ -151,7 +151,7 @@ describe('tier ties', () => {
   });
 
   test('a directory of another tier ends the process', async () => {
-    const seen = tie(fakeNode(), async () => {
+    const seen = tie(fakeNode(0), async () => {
       throw new Error('the directory belongs to tier-0');
     });
     await eventually('it ends', () => seen.fatal.length > 0);

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { afterEach, type TestContext, test } from 'node:test';
 import { groupKey, groupName, topicName } from '../../../src/core/primitives/identifiers.ts';
 import { accepted } from '../../../src/core/primitives/refusal.ts';
-import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { writeStopCommand } from '../../../src/core/state/topic-view.ts';
 import { ADMIN_REQUEST } from '../../../src/rocketmq/wire/codes.ts';
 import { AUTHOR, BROKER_A, BROKER_B, CLUSTER, IDC_B } from '../../core/state/broker-set-fixture.ts';
@@ -16,7 +15,6 @@ const MIXED = { 'message.type': 'MIXED' };
 /** Sets up the ordered topic `paid` on broker-a, declared through an external cluster with a RocketMQ proxy. */
 async function hosting(t: TestContext) {
   const world = await twoSets(t);
-  world.commit({ type: 'tier.raiseLevel', level: FEATURE_LEVEL });
   const pollux = await commandsAt(world);
   await pollux(
     `external-cluster set rocket rocketmq --broker-set ${BROKER_A} --address ${world.other.server.address}@idc-a`,

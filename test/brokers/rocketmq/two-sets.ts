@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import type { TimerPort } from '../../../src/core/node/ports.ts';
 import type { Command } from '../../../src/core/state/command.ts';
-import { GOVERNANCE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { GOVERNANCE_LIMITS } from '../../../src/core/topics/limits.ts';
 import { systemTimers } from '../../../src/platform/clock.ts';
 import { runLine } from '../../cli/run-against.ts';
@@ -59,7 +58,6 @@ export async function twoSets(t: TestContext, timers: TimerPort = systemTimers) 
       }),
     );
   commit(
-    { type: 'tier.raiseLevel', level: GOVERNANCE_LEVEL },
     ...[master, slave].map(({ server: { address } }, at) => applyId(at + 1, { address })),
     elect(1, 0),
     alterSyncStateSet([1, 2]),

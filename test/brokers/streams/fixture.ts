@@ -10,7 +10,6 @@ import { streamRequests } from '../../../src/brokers/streams/requests.ts';
 import { consumerGroupName, incarnation, replicaId } from '../../../src/core/primitives/identifiers.ts';
 import { accepted } from '../../../src/core/primitives/refusal.ts';
 import type { BrokerGroup, Topic } from '../../../src/core/state/state.ts';
-import { GOVERNANCE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { systemTimers } from '../../../src/platform/clock.ts';
 import { derivePassword, KEEPER_USER, keeperRules } from '../../../src/redis/access-rules.ts';
 import { type Command, type OpenConnection, openConnection } from '../../../src/redis/connections.ts';
@@ -83,7 +82,6 @@ const recording =
 
 export async function streamsFixture(t: TestContext, config: readonly string[] = [], machine?: Machine) {
   const node = fakeNode();
-  node.store.featureLevel = GOVERNANCE_LEVEL;
   const [a, b] = await Promise.all([
     masterFor(t, node, 'orders-a', { config, ...(machine && { machine }) }),
     masterFor(t, node, 'orders-b', {}),

@@ -10,14 +10,13 @@ import { HTTP_PAGES, ROCKETMQ_OPERATIONS, SENTINEL_OPERATIONS } from '../../../s
 import { type Permission, ROLES, type Role, SCOPE_KINDS } from '../../../src/core/access/roles.ts';
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
 import { grantSchema } from '../../../src/core/state/state.ts';
-import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { provenSessionId, SESSION_SECRET_HEADER } from '../../../src/core/streams/session-proof.ts';
 import { signed } from '../../../src/rocketmq/client/broker-access.ts';
 import { COMMANDS as ROCKETMQ_COMMANDS } from '../../../src/rocketmq/listener/listener.ts';
 import { PERMISSION_OF_CODE } from '../../../src/rocketmq/listener/signatures.ts';
 import { REQUEST, RESPONSE } from '../../../src/rocketmq/wire/codes.ts';
 import { COMMANDS, SUBCOMMANDS } from '../../../src/sentinel/commands/command-table.ts';
-import { type FakeNode, fakeNode, must } from '../../http/fake-node.ts';
+import { type FakeNode, fakeNode } from '../../http/fake-node.ts';
 import { closeListeners, openListener as openHttp } from '../../http/listener-fixture.ts';
 import { openListener as openRocketmq } from '../../rocketmq/listener/open-listener.ts';
 import { openListener as openSentinel } from '../../sentinel/open-listener.ts';
@@ -68,7 +67,6 @@ function withTokens(node: FakeNode): FakeNode {
 async function openShop(t: Parameters<typeof openRocketmq>[0]) {
   const rocketmq = await openRocketmq(t);
   const { node } = rocketmq;
-  must(node.apply({ type: 'tier.raiseLevel', level: FEATURE_LEVEL }));
   const place = { cluster: 'rmq', name: 'set-a', address: '10.1.0.7:10911' };
   await new BrokerCaller(await rocketmq.client(), place).register({ topics: ['events', 'others'] });
   const access = { readsNeedToken: true, sessionsNeedSecret: false, loginProxy: null };

@@ -2,14 +2,12 @@
 import { clusterName, consumerGroupName } from '../../../src/core/primitives/identifiers.ts';
 import type { Application } from '../../../src/core/state/applications/application.ts';
 import type { Silence } from '../../../src/core/state/applications/notifications.ts';
-import { GOVERNANCE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { alertOf } from '../../support/alerts.ts';
 import { declared, type Ledger } from '../state/ledger.ts';
 
 /** Each application owns the topic `NAME-events` and the consumer group `NAME-readers`. */
 export function ledgerWith(webhooks: Readonly<Record<string, string | null>>): Ledger {
   const ledger = declared();
-  ledger.store.featureLevel = GOVERNANCE_LEVEL;
   for (const [name, webhook] of Object.entries(webhooks)) {
     const application: Application = {
       cluster: clusterName('main'),

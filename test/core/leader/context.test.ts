@@ -13,12 +13,12 @@ import {
   replicaId,
 } from '../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
-import { createMetadata } from '../../../src/core/state/apply.ts';
 import { KEY } from '../failover/redis/adopted-group.ts';
 import { leadingContext } from '../failover/redis/leading-context.ts';
+import { testStore } from '../state/test-store.ts';
 
 describe('context', () => {
-  const store = createMetadata();
+  const store = testStore();
   const context = leadingContext(() => store);
 
   test('a server that keeps failing is asked ever more rarely, up to a bound; others are not slowed by it', () => {

@@ -9,7 +9,7 @@ import { A2, B1, M } from '../failover/redis/fake-servers.ts';
 const STEADY_MS = 5_000;
 
 function pacedGroup(level = FEATURE_LEVEL) {
-  const group = new GroupTier();
+  const group = new GroupTier(undefined, 1, level);
   const { tier } = group;
   const steady = new Map<NodeName, { readonly master: string | null; dueMs: number; probedMs: number }>();
   const sent = { observations: 0 };
@@ -32,7 +32,6 @@ function pacedGroup(level = FEATURE_LEVEL) {
     if (nowMs >= schedule.dueMs) Object.assign(schedule, { dueMs: nowMs + STEADY_MS, probedMs: nowMs });
     return schedule.probedMs === nowMs ? { intervalMs: STEADY_MS, isClose: false } : 'skipped';
   };
-  tier.ask(group.leader, { type: 'propose', command: { type: 'tier.raiseLevel', level } });
   assert.ok(group.ask(addRequest()).ok);
   group.settled(1, [A2, B1]);
   const untilSteady = () => group.until(() => steady.size === NODES.length, 'the group is steady', 30_000);

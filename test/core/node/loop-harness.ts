@@ -16,6 +16,7 @@ import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { seededRandom } from '../../../src/core/primitives/seeded-random.ts';
 import type { ControlOutcome, ControlRequest } from '../../../src/core/promotion/control.ts';
 import type { PersistBatch, RaftLimits, RaftSnapshot, RestoredLog } from '../../../src/core/raft/types.ts';
+import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 
 export const PLACES = [
   { node: nodeName('pollux-a'), site: siteName('idc-a') },
@@ -406,8 +407,11 @@ export class LoopHarness {
   }
 }
 
-/** A harness with a leader that may act, and a tier that is founded. */
-export function foundedTier(options: HarnessOptions = {}): {
+/** A harness with a leader that may act, and a tier that is founded. Like a new tier, it has the newest feature level by default. */
+export function foundedTier(
+  options: HarnessOptions = {},
+  featureLevel = FEATURE_LEVEL,
+): {
   readonly tier: LoopHarness;
   readonly leader: NodeName;
 } {
@@ -418,5 +422,12 @@ export function foundedTier(options: HarnessOptions = {}): {
   });
   const leader = tier.leader();
   if (leader === null) throw new Error('no leader was elected');
+  if (featureLevel > 0) {
+    const raised = tier.ask(leader, {
+      type: 'propose',
+      command: { type: 'tier.raiseLevel', level: featureLevel },
+    });
+    if (!raised.ok) throw new Error(raised.refusal.message);
+  }
   return { tier, leader };
 }

@@ -31,7 +31,7 @@ const outcomeOf = (reply: ClientReply | null) =>
   reply?.ok === true ? reply.value.kind : reply?.refusal.code;
 
 test('nothing is passed on before the upgrade is finished', () => {
-  const { tier } = foundedTier();
+  const { tier } = foundedTier({}, 0);
   tier.run(500);
   assert.equal(outcomeOf(tier.reply(tier.hand(tier.follower(), report('s1')))), 'upgradeUnfinished');
 });

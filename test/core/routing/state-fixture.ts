@@ -12,8 +12,8 @@ import {
   term,
   topicName,
 } from '../../../src/core/primitives/identifiers.ts';
-import { createMetadata } from '../../../src/core/state/apply.ts';
 import type { BrokerGroup, MetadataState, Replica, Site, Topic } from '../../../src/core/state/state.ts';
+import { testStore } from '../state/test-store.ts';
 
 export const CLUSTER = clusterName('default');
 export const IDC_A = siteName('idc-a');
@@ -99,7 +99,7 @@ export function stateOf(groups: readonly BrokerGroup[], topics: readonly Topic[]
     { name: WITNESS, kind: 'witness' },
   ];
   return {
-    ...createMetadata(),
+    ...testStore(),
     tierId: 'tier-1',
     sites: new Map(sites.map((site) => [site.name, site])),
     groups: new Map(groups.map((group) => [group.key, group])),

@@ -15,7 +15,6 @@ import { allocateByIdc, queuesToAllocate } from '../../../src/core/routing/alloc
 import { SessionRegistry } from '../../../src/core/sessions/registry.ts';
 import type { Command } from '../../../src/core/state/command.ts';
 import type { Topic } from '../../../src/core/state/state.ts';
-import { CONSUMERS_LEVEL } from '../../../src/core/state/state-parts.ts';
 import {
   ALLOCATION_RULE,
   type ConsumerReport,
@@ -92,7 +91,6 @@ export class World {
 
   /** Has topic `orders` with four queues in each IDC, and a leader that is ready to rebalance. */
   constructor() {
-    this.node.store.featureLevel = CONSUMERS_LEVEL;
     this.registry = new SessionRegistry({
       state: this.node.state,
       leads: () => true,

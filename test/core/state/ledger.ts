@@ -16,7 +16,6 @@ import {
   topicName,
 } from '../../../src/core/primitives/identifiers.ts';
 import type { RefusalCode, Result } from '../../../src/core/primitives/refusal.ts';
-import { createMetadata } from '../../../src/core/state/apply.ts';
 import type { Command } from '../../../src/core/state/command.ts';
 import { encodeCommand } from '../../../src/core/state/command-codec.ts';
 import type {
@@ -26,6 +25,7 @@ import type {
   SyncSetMember,
 } from '../../../src/core/state/state.ts';
 import { applyEncoded, encodeSnapshot } from './encoded-state.ts';
+import { dropDefaultLevelFor, testStore } from './test-store.ts';
 
 export type CommandOf<Type extends Command['type']> = Extract<Command, { type: Type }>;
 
@@ -34,9 +34,14 @@ export const contentOf = (store: MutableMetadata): string =>
   Buffer.from(encodeSnapshot({ ...store, appliedIndex: 0, appliedTerm: term(0) })).toString('latin1');
 
 export class Ledger {
-  store = createMetadata();
+  store: MutableMetadata;
+
+  constructor(featureLevel?: number) {
+    this.store = testStore(featureLevel);
+  }
 
   apply(command: Command): Result<null> {
+    dropDefaultLevelFor(command, this.store);
     return applyEncoded(this.store, encodeCommand(command), { index: this.store.appliedIndex + 1, term: 1 });
   }
 
@@ -279,10 +284,12 @@ export const drillNote = (changes: Partial<CommandOf<'drill.note'>> = {}): Comma
 });
 
 /** A tier with the group `orders` declared and still fenced for its first epoch. */
-export const declared = (): Ledger => new Ledger().accept(bootstrap, addGroup());
+export const declared = (featureLevel?: number): Ledger =>
+  new Ledger(featureLevel).accept(bootstrap, addGroup());
 
 /** The same with epoch 1 active: orders-1 is master, orders-2 and orders-3 are members. */
-export const currentMaster = (): Ledger => declared().accept(promote(1), activate(1));
+export const currentMaster = (featureLevel?: number): Ledger =>
+  declared(featureLevel).accept(promote(1), activate(1));
 
 export const labelsOf = (count: number): Record<string, string> =>
   Object.fromEntries(Array.from({ length: count }, (_, number) => [`label-${number}`, 'x']));

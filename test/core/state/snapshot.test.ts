@@ -206,7 +206,7 @@ function omitLabels({ labels: _labels, ...rest }: BrokerGroup): Omit<BrokerGroup
 }
 
 test('a snapshot has later fields only once the tier uses them', () => {
-  const { store } = currentMaster();
+  const { store } = currentMaster(0);
   const former = encodeSnapshot(store);
   assert.ok(!text(former).includes('featureLevel'), 'so that every node can go back to its former release');
   assert.deepEqual([former[0], restoreSnapshot(former).featureLevel], [1, 0]);

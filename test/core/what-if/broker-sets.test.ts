@@ -101,7 +101,7 @@ for (const [name, { asked, make, before, foreseen }] of Object.entries(CASES)) {
 }
 
 test('the pause that is foreseen for a frozen slave covers the one that follows', () => {
-  const brokers = new BrokerTier([IDC_A, IDC_A, IDC_B]).upgraded().with({ noticesSilence: false }).begin();
+  const brokers = new BrokerTier([IDC_A, IDC_A, IDC_B]).with({ noticesSilence: false }).begin();
   brokers.run(6_000);
   const [row] = askLoop(brokers.tier.loop(B), brokers.tier.now, {
     failure: 'frozen',
@@ -117,7 +117,7 @@ test('the pause that is foreseen for a frozen slave covers the one that follows'
 });
 
 test('a set that waits for all three copies is foreseen to block when any broker dies', () => {
-  const brokers = new BrokerTier([IDC_A, IDC_A, IDC_B]).upgraded().begin();
+  const brokers = new BrokerTier([IDC_A, IDC_A, IDC_B]).begin();
   commit({ type: 'brokerSet.noteWrites', name: NAME, fixedCopies: 3 })(brokers);
   brokers.run(6_000);
   for (const id of [1, 2]) {
@@ -146,7 +146,7 @@ test('the third silent master within a minute is waited for', () => {
 });
 
 test('the pause that is foreseen follows the measured heartbeats, and unclean election is foreseen with a loss', () => {
-  const brokers = new BrokerTier([IDC_A, IDC_A, IDC_B]).upgraded().with({ heartbeatMs: 5_000 }).begin();
+  const brokers = new BrokerTier([IDC_A, IDC_A, IDC_B]).with({ heartbeatMs: 5_000 }).begin();
   const foreseen = () =>
     must(
       askLoop(brokers.tier.loop(B), brokers.tier.now, { failure: 'frozen', target: NAME }).rows[0],

@@ -13,8 +13,6 @@ import type { Role } from '../../../src/core/access/roles.ts';
 import { clusterName, groupName } from '../../../src/core/primitives/identifiers.ts';
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
 import { checkGrant } from '../../../src/core/state/applications/grants.ts';
-import { checkLevel } from '../../../src/core/state/command.ts';
-import { decodeCommand, encodeCommand } from '../../../src/core/state/command-codec.ts';
 import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import type { GovernancePort } from '../../../src/worker/governance-port.ts';
 import { runLine, type Said } from '../../cli/run-against.ts';
@@ -47,19 +45,13 @@ export async function refusalOf(running: Promise<Said>): Promise<string> {
 }
 
 function preparedNode(featureLevel: number): FakeNode {
-  const node = fakeNode();
-  node.store.featureLevel = featureLevel;
+  const node = fakeNode(featureLevel);
   node.store.enforcesGrants = true;
   node.answer = () => accepted({ kind: 'current', index: node.store.appliedIndex });
   for (const [position, cluster] of ['test', 'live'].entries()) {
     const set = { cluster: clusterName(cluster), name: groupName(`${cluster}-a`) };
     must(node.apply(registration(position + 1, { ...set, topics: [alike([`old-${cluster}`, 'TBW102'])] })));
   }
-  const commit = node.apply.bind(node);
-  node.apply = (command) => {
-    const allowed = checkLevel(command, node.store.featureLevel);
-    return allowed.ok ? commit(decodeCommand(encodeCommand(command))) : allowed;
-  };
   return node;
 }
 

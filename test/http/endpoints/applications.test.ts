@@ -26,7 +26,6 @@ const lines = ({ changes }: AnswerOf<'applicationPlan'>): string[] =>
 
 async function open(governance = IDLE_GOVERNANCE) {
   const node = fakeNode();
-  node.store.featureLevel = GOVERNANCE_LEVEL;
   const list = { isComplete: true, isDealt: true, clients: [], leftOff: 0, undeclared: [] };
   node.answer = ({ type }) =>
     accepted(
@@ -115,6 +114,8 @@ describe('POST /v1/applications', () => {
 
   it('says what was done before a failure, and continues with the next apply', async () => {
     const { node, apply } = await open();
+    // At later levels an apply is one transaction.
+    node.store.featureLevel = GOVERNANCE_LEVEL;
     const commit = node.apply.bind(node);
     node.apply = (command) =>
       command.type === 'topic.add' ? refused('noLeader', 'No leader.') : commit(command);

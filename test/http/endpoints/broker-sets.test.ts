@@ -28,8 +28,8 @@ describe('broker sets', () => {
   const path = '/v1/broker-sets';
 
   /** broker-a: three brokers, 1 is master, 2 in the other IDC and in sync; broker-b only registers. */
-  function node(): FakeNode {
-    const fake = fakeNode();
+  function node(featureLevel?: number): FakeNode {
+    const fake = fakeNode(featureLevel);
     const commands = [
       applyId(1),
       applyId(2),
@@ -95,7 +95,7 @@ describe('broker sets', () => {
     });
 
     it('shows brokers, registrations, elections and alerts of one set, and what its clients get', async () => {
-      const fake = node();
+      const fake = node(0);
       fake.alertRows = [
         alertOf('shortage', aboutBrokerSet(groupKey(CLUSTER, BROKER_A)), 'a'),
         alertOf('shortage', aboutBrokerSet(groupKey(CLUSTER, BROKER_B)), 'b'),

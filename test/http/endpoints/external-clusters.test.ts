@@ -3,7 +3,6 @@ import { afterEach, it } from 'node:test';
 import { ENDPOINTS } from '../../../src/contract/endpoints.ts';
 import { clusterName, topicName } from '../../../src/core/primitives/identifiers.ts';
 import { accepted } from '../../../src/core/primitives/refusal.ts';
-import { GOVERNANCE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { isOpenFor } from '../../../src/sdk/external/port.ts';
 import { IDLE_GOVERNANCE } from '../fake-governance.ts';
 import { fakeNode, must } from '../fake-node.ts';
@@ -26,7 +25,6 @@ const on = (group: string, count = 2) => ({ group, readQueues: count, writeQueue
 /** An ordered topic on Streams, and a Kafka cluster. The functions stand in for the leader's worker. */
 async function open(governance = IDLE_GOVERNANCE) {
   const node = fakeNode();
-  node.store.featureLevel = GOVERNANCE_LEVEL;
   const list = { isComplete: true, isDealt: true, clients: [], leftOff: 0, undeclared: [] };
   node.answer = ({ type }) =>
     accepted(

@@ -199,7 +199,7 @@ describe('groups', () => {
     });
 
     it('refuses a busy timeout until the upgrade is finished', async () => {
-      const { refusal, node } = await openListener();
+      const { refusal, node } = await openListener(fakeNode(0));
       const error = await refusal('upgradeUnfinished', '/v1/groups', {
         body: { ...declared, patienceMs: 9_000 },
       });

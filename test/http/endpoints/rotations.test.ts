@@ -3,7 +3,7 @@ import { afterEach, describe, it } from 'node:test';
 import { ENDPOINTS } from '../../../src/contract/endpoints.ts';
 import { siteName } from '../../../src/core/primitives/identifiers.ts';
 import { accepted } from '../../../src/core/primitives/refusal.ts';
-import { ROTATIONS_LEVEL, TOPICS_LEVEL } from '../../../src/core/state/state-parts.ts';
+import { TOPICS_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { fakeNode, keyOf, must } from '../fake-node.ts';
 import { closeListeners, openListener } from '../listener-fixture.ts';
 
@@ -13,8 +13,8 @@ const post = (body: unknown = {}) => ({ method: 'POST', body }) as const;
 const SCHEDULES = '/v1/rotation-schedules';
 const nightly = { name: 'nightly', timeZone: 'Asia/Shanghai', window: { from: '02:00', until: '04:00' } };
 
-function currentNode() {
-  const node = fakeNode();
+function currentNode(featureLevel?: number) {
+  const node = fakeNode(featureLevel);
   const { answer } = node;
   node.answer = (request) =>
     request.type === 'readBarrier' ? accepted({ kind: 'current', index: 1 }) : answer(request);
@@ -23,13 +23,12 @@ function currentNode() {
 
 async function upgraded() {
   const node = currentNode();
-  must(node.apply({ type: 'tier.raiseLevel', level: ROTATIONS_LEVEL }));
   return openListener(node);
 }
 
 describe('/v1/rotations', () => {
   it('is refused before the upgrade is finished, and the leader is not asked', async () => {
-    const { refusal } = await openListener(currentNode());
+    const { refusal } = await openListener(currentNode(0));
     await refusal('upgradeUnfinished', '/v1/rotation-plans', { ...post(), token: false });
   });
 

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
 import { ENDPOINTS } from '../../../src/contract/endpoints.ts';
 import { accepted } from '../../../src/core/primitives/refusal.ts';
-import { GOVERNANCE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { fakeNode } from '../fake-node.ts';
 import { closeListeners, openListener } from '../listener-fixture.ts';
 
@@ -18,7 +17,6 @@ const LANES = {
 
 async function open(isServiceAddress = (address: string) => address.startsWith('127.')) {
   const node = fakeNode();
-  node.store.featureLevel = GOVERNANCE_LEVEL;
   node.answer = () => accepted({ kind: 'current', index: node.store.appliedIndex });
   const listener = await openListener(node, undefined, undefined, undefined, { isServiceAddress });
   const apply = (...of: Parameters<typeof bodyOf>) =>

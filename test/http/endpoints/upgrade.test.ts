@@ -15,7 +15,7 @@ const post = { method: 'POST' } as const;
 
 describe('/v1/upgrade', () => {
   it('shows the release of each node, and names those that the upgrade waits for', async () => {
-    const node = fakeNode();
+    const node = fakeNode(0);
     node.peers = new Map([[other, { connected: true, release: null, featureLevel: 0 }]]);
     const { ask, refusal } = await openListener(node);
     const shown = await ask(ENDPOINTS.upgrade, '/v1/upgrade', { token: false });
@@ -33,7 +33,7 @@ describe('/v1/upgrade', () => {
   });
 
   it('is finished once, by an operator, and said twice is answered as done', async () => {
-    const node = fakeNode();
+    const node = fakeNode(0);
     node.peers = new Map([other, witness].map((name) => [name, current]));
     const { ask, refusal } = await openListener(node);
     assert.match((await ask(ENDPOINTS.upgrade, '/v1/upgrade')).nextStep, /Run `pollux tier upgrade finish`/);
@@ -56,7 +56,7 @@ describe('/v1/upgrade', () => {
     { level: FEATURE_LEVEL, query: '', expected: ['Nothing has changed'] },
   ])
     it(`announces only what finish${query} starts in a tier of feature level ${level}`, async () => {
-      const node = fakeNode();
+      const node = fakeNode(0);
       node.store.featureLevel = level;
       node.peers = new Map([other, witness].map((name) => [name, current]));
       const { ask } = await openListener(node);

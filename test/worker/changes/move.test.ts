@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import { EXTERNAL_LIMITS, type Procedure, type Round } from '../../../src/brokers/port.ts';
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
 import type { Command } from '../../../src/core/state/command.ts';
-import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { changeOfTopic } from '../../../src/core/state/topic-view.ts';
 import {
   type DelayLevelEnds,
@@ -93,7 +92,6 @@ class Move {
   constructor({ order = true, isUnsafe = false } = {}) {
     const addresses = [{ idc: 'idc-a', address: '127.0.0.1:1' }];
     const orders = this.#node.store.topics.get('default/orders');
-    this.commit({ type: 'tier.raiseLevel', level: FEATURE_LEVEL });
     this.commit({ type: 'externalCluster.set', external: { key: OLD, kind: 'kafka', addresses }, ...AUTHOR });
     this.commit({ type: 'topic.add', topic: { ...orders, ...NAMED, order, queues: queuesOn(OLD) } });
     this.commit({ type: 'queueChange.begin', ...NAMED, to: queuesOn(NEW), isUnsafe, ...AUTHOR });

@@ -62,11 +62,11 @@ export class GroupTier {
   /** What becomes of control; the servers carry it out unless a test comes between. */
   control: (request: ControlRequest, node: NodeName) => ControlOutcome;
 
-  constructor(servers = new FakeServers(), seed = 1) {
+  constructor(servers = new FakeServers(), seed = 1, featureLevel?: number) {
     this.servers = servers;
     this.control = servers.control;
     const control = (request: ControlRequest, node: NodeName): ControlOutcome => this.control(request, node);
-    this.tier = foundedTier({ seed, probe: servers.probe, control }).tier;
+    this.tier = foundedTier({ seed, probe: servers.probe, control }, featureLevel).tier;
     servers.nowMs = () => this.tier.now.monotonicMs;
   }
 
@@ -185,10 +185,11 @@ export function adoptedGroup(
   change: Partial<GroupDeclaration> = {},
   seed = 1,
   prepare: (servers: FakeServers) => void = () => undefined,
+  featureLevel?: number,
 ): GroupTier {
   const servers = new FakeServers();
   prepare(servers);
-  const tier = new GroupTier(servers, seed);
+  const tier = new GroupTier(servers, seed, featureLevel);
   const reply = tier.ask(addRequest(change));
   assert.equal(reply.ok, true, JSON.stringify(reply));
   tier.settled(1, [A2, B1]);

@@ -1,7 +1,6 @@
 /** An adopted group at the current feature level. Its fake servers have users that may be included. */
 import assert from 'node:assert/strict';
 import type { ControlRequest } from '../../../../src/core/promotion/control.ts';
-import { FEATURE_LEVEL } from '../../../../src/core/state/state-parts.ts';
 import { addRequest, GroupTier } from './adopted-group.ts';
 import { A2, B1 } from './fake-servers.ts';
 
@@ -24,7 +23,6 @@ export function recordedGroup(): { readonly tier: GroupTier; readonly requests: 
     };
     return { ...outcome, inspection: { ...outcome.inspection, asFound } };
   };
-  assert.ok(tier.ask({ type: 'propose', command: { type: 'tier.raiseLevel', level: FEATURE_LEVEL } }).ok);
   assert.ok(tier.ask(addRequest()).ok);
   tier.settled(1, [A2, B1]);
   tier.tier.run(3_000);

@@ -3,7 +3,6 @@ import { test } from 'node:test';
 import type { ReplicaId } from '../../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../../src/core/primitives/limits.ts';
 import type { Command } from '../../../../src/core/state/command.ts';
-import { LOST_USERS_LEVEL } from '../../../../src/core/state/groups/lost-users.ts';
 import {
   NO_USER,
   progressOf,
@@ -42,8 +41,8 @@ const change = (keepOldMs: number): Command => ({
 });
 
 /** Its servers begin with the password `old`, and take the record whenever they are behind it. */
-function groupWithUsers(isRaised = true) {
-  const tier = new GroupTier();
+function groupWithUsers(featureLevel?: number) {
+  const tier = new GroupTier(undefined, 1, featureLevel);
   const held = new Map<ReplicaId, readonly ServerUser[]>();
   const written: ReplicaId[] = [];
   tier.control = (request, node) => {
@@ -65,7 +64,6 @@ function groupWithUsers(isRaised = true) {
     };
   };
   const propose = (command: Command) => tier.ask({ type: 'propose', command });
-  if (isRaised) propose(RAISE);
   assert.ok(tier.ask(addRequest()).ok);
   tier.settled(1, [A2, B1]);
   tier.tier.run(3_000);
@@ -127,7 +125,7 @@ test('former passwords end in time, whoever leads and whatever the wall clock sa
 });
 
 test('a group from before the upgrade gets its record once the level is raised', () => {
-  const { tier, written, propose, passwords } = groupWithUsers(false);
+  const { tier, written, propose, passwords } = groupWithUsers(0);
   assert.equal(tier.group.users, undefined);
   assert.match(JSON.stringify(propose(change(0))), /upgradeUnfinished/);
   propose(RAISE);
@@ -144,8 +142,7 @@ test('users that no command can carry raise an alert, and the leader goes on', (
 /** Only the master has the user `shop` when it dies, and it comes back without it. */
 function groupWithLostUser(losesLeader: boolean) {
   const made = groupWithUsers();
-  const { tier, set, propose } = made;
-  propose({ type: 'tier.raiseLevel', level: LOST_USERS_LEVEL });
+  const { tier, set } = made;
   set([M], user('old'), user('made', 'shop'));
   tier.tier.run(12_000);
   const { leader } = tier;

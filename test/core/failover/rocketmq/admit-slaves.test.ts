@@ -26,7 +26,7 @@ function forkAfterEmptyEpoch(world: BrokerTier): void {
 }
 
 test('below the feature level, an old master rejoins with its tail, and the next move loses messages', () => {
-  const world = new BrokerTier(SITES, 1, COARSE_TICK_MS).with(UNGUARDED).begin();
+  const world = new BrokerTier(SITES, 1, COARSE_TICK_MS, 0).with(UNGUARDED).begin();
   forkAfterEmptyEpoch(world);
   world.untilWhole();
   assert.deepEqual([world.divergedMembers(), world.lost()], [[1], []]);

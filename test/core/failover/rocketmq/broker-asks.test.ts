@@ -4,7 +4,7 @@ import { BrokerAsks } from '../../../../src/core/failover/rocketmq/broker-asks.t
 import type { BrokerAnswer } from '../../../../src/core/leader/rocketmq-port.ts';
 import { nodeName, term } from '../../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../../src/core/primitives/limits.ts';
-import { createMetadata } from '../../../../src/core/state/apply.ts';
+import { testStore } from '../../state/test-store.ts';
 import { leadingContext } from '../redis/leading-context.ts';
 
 const PEER = nodeName('pollux-b');
@@ -13,7 +13,7 @@ const PROBE = { address: '10.0.0.1:10911', ask: { kind: 'probe' }, timeoutMs: 30
 const SILENT: BrokerAnswer = { kind: 'silent', waitedMs: 300 };
 
 function scenery() {
-  const context = leadingContext(() => createMetadata());
+  const context = leadingContext(() => testStore());
   const asks = new BrokerAsks(context);
   const heard: BrokerAnswer[] = [];
   const note = (answer: BrokerAnswer): void => void heard.push(answer);

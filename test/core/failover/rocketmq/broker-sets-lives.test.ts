@@ -86,7 +86,7 @@ test('stock brokers of 5.5 lose messages, but no member ever differs from its ma
 
 test('nothing is lost while only some brokers have the plug-in', (t) => {
   const begin = (seed: number): BrokerTier => {
-    const world = new BrokerTier(THREE, seed, COARSE_TICK_MS).upgraded().with(PLUG_IN);
+    const world = new BrokerTier(THREE, seed, COARSE_TICK_MS).with(PLUG_IN);
     Object.assign(world.broker(1 + (seed % THREE.length)), BEFORE_5_4, { hasPlugIn: false });
     return world.begin();
   };

@@ -8,7 +8,7 @@ import { type FakeBroker, OBSTACLES } from './fake-brokers.ts';
 
 const SITES = [IDC_A, IDC_A, IDC_B] as const;
 const behind = (obstacle: FakeBroker['obstacle']): BrokerTier =>
-  new BrokerTier(SITES).upgraded().with({ obstacle }).begin();
+  new BrokerTier(SITES).with({ obstacle }).begin();
 const lastRecord = (world: BrokerTier) => world.state.brokerSetHistory.at(-1) ?? assert.fail();
 
 for (const [name, obstacle] of Object.entries(OBSTACLES))
@@ -34,7 +34,7 @@ for (const [name, obstacle] of Object.entries(OBSTACLES))
   });
 
 test('a broker that is dead, is stalled, or answers one node raises no alert about access', () => {
-  const world = new BrokerTier(SITES).upgraded();
+  const world = new BrokerTier(SITES);
   world.broker(1).unreachableFrom.add(world.leader);
   world.begin();
   world.kill(2);

@@ -17,7 +17,7 @@ const setTo = (uncleanElection: boolean) =>
 
 /** These brokers have left the sync state set, one after the other, and run without following anybody. */
 function withOutsiders(...ids: number[]): BrokerTier {
-  const world = new BrokerTier([IDC_A, IDC_A, IDC_B]).upgraded().begin();
+  const world = new BrokerTier([IDC_A, IDC_A, IDC_B]).begin();
   for (const id of ids) {
     world.broker(id).follows = null;
     world.until(() => !world.set.syncStateSet.includes(id), `${id} is dropped`);
@@ -61,7 +61,7 @@ test('a member goes before any outsider, also where a stop of its IDC keeps it w
 });
 
 test('the setting waits for the end of an upgrade, and leaves no trace in the set once it is off', () => {
-  const world = new BrokerTier([IDC_A]).begin();
+  const world = new BrokerTier([IDC_A], 1, undefined, 0).begin();
   const early = world.tier.ask(world.leader, { type: 'propose', command: setTo(true) });
   assert.equal(!early.ok && early.refusal.code, 'upgradeUnfinished');
   const before = world.set;

@@ -66,15 +66,18 @@ export class BrokerTier {
   #nextChannel = 1;
   #steps = 0;
 
-  constructor(sites: readonly SiteName[], seed = 1, tickMs?: number) {
+  constructor(sites: readonly SiteName[], seed = 1, tickMs?: number, featureLevel?: number) {
     this.#random = seededRandom(seed * 7919 + 13);
     this.brokers = sites.map((site, index) => new FakeBroker(index + 1, site));
-    const { tier } = foundedTier({
-      seed,
-      tickMs,
-      entriesBeforeSnapshot: 1_000_000,
-      askBroker: (address, ask, node) => this.#ask(address, ask, node),
-    });
+    const { tier } = foundedTier(
+      {
+        seed,
+        tickMs,
+        entriesBeforeSnapshot: 1_000_000,
+        askBroker: (address, ask, node) => this.#ask(address, ask, node),
+      },
+      featureLevel,
+    );
     this.tier = tier;
     this.#requests = new BrokerRequests({
       tier,
@@ -143,7 +146,7 @@ export class BrokerTier {
     return this;
   }
 
-  /** As a tier whose upgrade is finished. */
+  /** Finishes the upgrade of a tier that began at an older feature level. */
   upgraded(): this {
     this.commit({ type: 'tier.raiseLevel', level: FEATURE_LEVEL });
     return this;

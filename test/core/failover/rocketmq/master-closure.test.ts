@@ -8,7 +8,7 @@ import { BrokerTier, IDC_A, IDC_B } from './broker-tier.ts';
 import type { FakeBroker } from './fake-brokers.ts';
 
 const busy = (closing: FakeBroker['closing'] = { kind: 'acknowledged' }): BrokerTier =>
-  new BrokerTier([IDC_A, IDC_B]).upgraded().with({ isBusy: true, closing }).begin();
+  new BrokerTier([IDC_A, IDC_B]).with({ isBusy: true, closing }).begin();
 
 /** Waits for the end of the drill, and returns its outcome and the loss that it reports. */
 function ending(world: BrokerTier) {

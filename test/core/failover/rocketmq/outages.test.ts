@@ -17,7 +17,7 @@ const LIVES = Number(process.env['SET_LIVES'] ?? 8);
 const FAULTS_PER_LIFE = 5;
 
 function judgedWorld(seed = 1, noticesSilence = false): BrokerTier {
-  const world = new BrokerTier([IDC_A, IDC_A, IDC_B], seed).with({ noticesSilence }).upgraded().begin();
+  const world = new BrokerTier([IDC_A, IDC_A, IDC_B], seed).with({ noticesSilence }).begin();
   world.alertJudge = new AlertJudge();
   return world;
 }
@@ -87,7 +87,7 @@ test('an outage that another alert explains gets no second one, and that alert c
 });
 
 test('a master that waits for a fixed number of copies is an alert only while its slave is missing', () => {
-  const world = new BrokerTier([IDC_A, IDC_B], 1).with({ noticesSilence: false }).upgraded().begin();
+  const world = new BrokerTier([IDC_A, IDC_B], 1).with({ noticesSilence: false }).begin();
   for (const broker of world.brokers) broker.countedCopies = 2;
   world.commit({ type: 'brokerSet.noteWrites', name: NAME, fixedCopies: 2 });
   world.alertJudge = new AlertJudge();

@@ -59,10 +59,7 @@ test('rare heartbeats do not slow down the failover of a master that was killed'
 });
 
 test('a master with rare heartbeats that no node reaches outlasts a restart of the nodes, and fails over', () => {
-  const world = new BrokerTier(SITES)
-    .upgraded()
-    .with({ heartbeatMs: 5_000, obstacle: OBSTACLES.firewall })
-    .begin();
+  const world = new BrokerTier(SITES).with({ heartbeatMs: 5_000, obstacle: OBSTACLES.firewall }).begin();
   for (const node of NODES) world.tier.crash(node);
   for (const node of NODES) world.tier.start(node);
   world.run(20_000);
@@ -73,7 +70,7 @@ test('a master with rare heartbeats that no node reaches outlasts a restart of t
 });
 
 test('an old master that asks for its role rarely is still left to its own question, and acknowledges nothing alone', () => {
-  const world = new BrokerTier(SITES).upgraded().with({ pollMs: 20_000 });
+  const world = new BrokerTier(SITES).with({ pollMs: 20_000 });
   const old = world.broker(1);
   // Brokers keep to one controller, and this model asks any.
   old.unreachableFrom.add(W).add(world.leader === A ? B : A);

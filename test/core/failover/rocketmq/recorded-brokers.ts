@@ -8,7 +8,7 @@ export const DEFAULT_SETTINGS = { fixedCopies: null, channelExpiredMs: 120_000 }
 
 /** Brokers 1 and 2 are in idc-a, and broker 3 is in idc-b. `minimums` has the `minInSyncReplicas` of each. */
 export function recordedWorld(minimums: readonly number[]): BrokerTier {
-  const world = new BrokerTier([IDC_A, IDC_A, IDC_B]).upgraded().begin();
+  const world = new BrokerTier([IDC_A, IDC_A, IDC_B]).begin();
   for (const [at, minInSyncReplicas] of minimums.entries()) {
     const brokerId = at + 1;
     world.broker(brokerId).minInSyncReplicas = minInSyncReplicas;

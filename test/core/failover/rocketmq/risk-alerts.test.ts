@@ -81,7 +81,7 @@ test('a master whose plug-in blocks has a critical alert, and the command in it 
 });
 
 test('each broker of 5.4.0 or newer is named until its plug-in is recorded, without a request to it', () => {
-  const world = new BrokerTier([IDC_A, IDC_A, IDC_B]).begin();
+  const world = new BrokerTier([IDC_A, IDC_A, IDC_B], 1, undefined, 0).begin();
   const warning = (): string => {
     world.run(1_000);
     return world.alertOf('brokerDropsSlaves') ?? '';

@@ -10,8 +10,8 @@ import { SetContext } from '../../../../src/core/failover/rocketmq/set-context.t
 import type { CoordinatorEffect } from '../../../../src/core/leader/effects.ts';
 import type { BrokerAnswer } from '../../../../src/core/leader/rocketmq-port.ts';
 import { groupKey } from '../../../../src/core/primitives/identifiers.ts';
-import { createMetadata } from '../../../../src/core/state/apply.ts';
 import type { BrokerSet } from '../../../../src/core/state/rocketmq/broker-set-state.ts';
+import { testStore } from '../../state/test-store.ts';
 import { leadingContext } from '../redis/leading-context.ts';
 import { answered, at, CLUSTER, heartbeat, NAME, refOf } from './broker-signs.ts';
 
@@ -41,7 +41,7 @@ const SET: BrokerSet = {
 };
 
 function scenery() {
-  const context = leadingContext(() => createMetadata());
+  const context = leadingContext(() => testStore());
   const asks = new BrokerAsks(context);
   const sets = new SetContext({
     context,

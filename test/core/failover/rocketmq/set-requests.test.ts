@@ -8,7 +8,7 @@ import {
 import { SetContext } from '../../../../src/core/failover/rocketmq/set-context.ts';
 import { brokerSetRequest } from '../../../../src/core/failover/rocketmq/set-requests.ts';
 import type { ClientReply } from '../../../../src/core/leader/requests.ts';
-import { createMetadata } from '../../../../src/core/state/apply.ts';
+import { testStore } from '../../state/test-store.ts';
 import { leadingContext } from '../redis/leading-context.ts';
 import { at, CLUSTER, NAME } from './broker-signs.ts';
 import { BrokerTier, IDC_A, IDC_B } from './broker-tier.ts';
@@ -139,7 +139,7 @@ test('what a master asked for before it was found dead takes nobody away who may
 });
 
 test('a leader without a lease answers nobody: another node may have elected somebody else', () => {
-  const context = leadingContext(() => createMetadata());
+  const context = leadingContext(() => testStore());
   const evidenceStore = new BrokerEvidenceStore();
   const asks = new BrokerAsks(context);
   const sets = new SetContext({ context, evidenceStore, observerReports: brokerObserverReports(), asks });

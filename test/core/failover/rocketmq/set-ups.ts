@@ -26,7 +26,7 @@ export function runningSet(
   sites: readonly SiteName[] = THREE,
   seed = 1,
 ): BrokerTier {
-  const world = new BrokerTier(sites, seed, COARSE_TICK_MS).upgraded().with(traits).begin();
+  const world = new BrokerTier(sites, seed, COARSE_TICK_MS).with(traits).begin();
   const { minInSyncReplicas, countedCopies: fixedCopies } = world.broker(1);
   world.commit({ type: 'brokerSet.noteWrites', name: NAME, minInSyncReplicas, fixedCopies });
   return world;

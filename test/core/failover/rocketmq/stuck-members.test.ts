@@ -4,7 +4,7 @@ import { BrokerTier, IDC_A, IDC_B } from './broker-tier.ts';
 import { BEFORE_5_4, blockOnShortage, PLUG_IN, runningSet, STOCK } from './set-ups.ts';
 
 const worldOf = (seed = 1): BrokerTier =>
-  new BrokerTier([IDC_A, IDC_A, IDC_B], seed).with({ noticesSilence: false }).upgraded().begin();
+  new BrokerTier([IDC_A, IDC_A, IDC_B], seed).with({ noticesSilence: false }).begin();
 
 function acknowledgesWithin(world: BrokerTier, withinMs: number): void {
   world.run(200);

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ServiceClass } from '../../../../src/core/primitives/applications.ts';
 import { ranksOf } from '../../../../src/core/state/applications/priority.ts';
-import { GOVERNANCE_LEVEL } from '../../../../src/core/state/state-parts.ts';
 import { BROKER_A, declaredTopic } from '../broker-set-fixture.ts';
 import { addTopic, currentMaster, ORDERS } from '../ledger.ts';
 import { applicationOf } from './application-fixture.ts';
@@ -10,12 +9,12 @@ import { applicationOf } from './application-fixture.ts';
 const author = { by: 'somebody', wallMs: 1 };
 
 test('a broker group or broker set ranks by the highest class among its topics; S4 does not push it back', () => {
-  const ledger = currentMaster().accept(
-    { type: 'tier.raiseLevel', level: GOVERNANCE_LEVEL },
-    addTopic('paid'),
-    addTopic('logs'),
-    { type: 'rocketmqTopic.add', topic: declaredTopic('shipped'), near: null, ...author },
-  );
+  const ledger = currentMaster().accept(addTopic('paid'), addTopic('logs'), {
+    type: 'rocketmqTopic.add',
+    topic: declaredTopic('shipped'),
+    near: null,
+    ...author,
+  });
   const ranksAfter = (topic: string, serviceClass: ServiceClass): number[] => {
     ledger.accept({
       type: 'application.set',

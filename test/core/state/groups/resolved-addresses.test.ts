@@ -1,15 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { incarnation } from '../../../../src/core/primitives/identifiers.ts';
-import {
-  currentIpOf,
-  RESOLVED_ADDRESSES_LEVEL,
-} from '../../../../src/core/state/groups/resolved-addresses.ts';
+import { currentIpOf } from '../../../../src/core/state/groups/resolved-addresses.ts';
 import { adoptedGroup, KEY } from '../../failover/redis/adopted-group.ts';
 
 test('an address belongs to one process of one server', () => {
   const tier = adoptedGroup();
-  tier.ask({ type: 'propose', command: { type: 'tier.raiseLevel', level: RESOLVED_ADDRESSES_LEVEL } });
   const ip = '10.0.0.1';
   for (const server of tier.group.replicas) {
     const servers = [{ replica: server.id, resolved: { ip, incarnation: server.incarnation } }];

@@ -22,7 +22,6 @@ import { bootstrap, type CommandOf, Ledger } from '../ledger.ts';
 const registered = (): Ledger =>
   new Ledger().accept(
     bootstrap,
-    { type: 'tier.raiseLevel', level: GOVERNANCE_LEVEL } as const,
     registration(1),
     registration(2, { name: BROKER_B, cluster: clusterName('Other') }),
   );

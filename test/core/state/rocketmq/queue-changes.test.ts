@@ -6,7 +6,6 @@ import type { Command } from '../../../../src/core/state/command.ts';
 import { declarationInForce } from '../../../../src/core/state/rocketmq/queue-changes.ts';
 import { restoreSnapshot } from '../../../../src/core/state/snapshot.ts';
 import type { MetadataState } from '../../../../src/core/state/state.ts';
-import { GOVERNANCE_LEVEL } from '../../../../src/core/state/state-parts.ts';
 import { AUTHOR, BROKER_A, BROKER_B, registration } from '../broker-set-fixture.ts';
 import { encodeSnapshot } from '../encoded-state.ts';
 import { bootstrap, Ledger } from '../ledger.ts';
@@ -54,12 +53,7 @@ function assertNothingStranded(state: MetadataState): void {
 test('no order of changes, aborts and late proposals strands a queue, and a snapshot keeps every phase', () => {
   const accepted = new Set<string>();
   const walk = fc.property(steps, (walked) => {
-    const ledger = new Ledger().accept(
-      bootstrap,
-      { type: 'tier.raiseLevel', level: GOVERNANCE_LEVEL } as const,
-      registration(1),
-      registration(2, { name: BROKER_B }),
-    );
+    const ledger = new Ledger().accept(bootstrap, registration(1), registration(2, { name: BROKER_B }));
     for (const { act, a, b } of walked) {
       const command = commandOf(ledger.store, act, a, b);
       if (act === 'late' && command.type === 'rocketmqQueueChange.advance') ledger.refuse(command, 'stale');

@@ -122,7 +122,7 @@ describe('registration set', () => {
 
   test('before the upgrade is finished, it comes back with the next changed registration of the master', () => {
     const wipe = { type: 'naming.setWritePermission', name: BROKER_A, permission: 'wiped' } as const;
-    const ledger = new Ledger().accept(registration(1), registration(2, { brokerId: 1 }), wipe);
+    const ledger = new Ledger(0).accept(registration(1), registration(2, { brokerId: 1 }), wipe);
     const mark = () => ledger.store.namedSets.get(BROKER_A)?.writePermission;
     ledger.accept(registration(1, { haAddress: '10.0.0.1:9' }));
     ledger.accept(registration(2, { brokerId: 1, dataVersion: version(8) }));

@@ -154,7 +154,7 @@ test('nothing of it reaches the log or a snapshot before level 5', () => {
       JSON.stringify(command),
     );
   assert.ok(checkLevel(addBilling, 0).ok);
-  const { store } = declared().accept({ ...raise, level: 4 }, addTopic(), addBilling);
+  const { store } = declared(0).accept({ ...raise, level: 4 }, addTopic(), addBilling);
   assert.doesNotMatch(contentOf(store), /refusesUndeclared|retention|pauses|retry|consumerGroupAdded/);
 });
 

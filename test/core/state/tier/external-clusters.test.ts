@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { groupKey, groupName } from '../../../../src/core/primitives/identifiers.ts';
 import type { Command } from '../../../../src/core/state/command.ts';
-import { KAFKA_SETTLING_LEVEL } from '../../../../src/core/state/tier/kafka-notes.ts';
 import type { Ranges } from '../../../../src/core/topics/messages/offset-ranges.ts';
 import { AUTHOR, CLUSTER, IDC_A } from '../broker-set-fixture.ts';
 import { bootstrap, Ledger } from '../ledger.ts';
@@ -23,12 +22,7 @@ const settle = (former: Ranges, ranges: Ranges, topicId = 'first-id'): Command =
 });
 
 const withTwoSettled = (): Ledger =>
-  new Ledger().accept(
-    bootstrap,
-    { type: 'tier.raiseLevel', level: KAFKA_SETTLING_LEVEL },
-    declare('10.0.0.7:9092'),
-    settle([], [[0, 2]]),
-  );
+  new Ledger().accept(bootstrap, declare('10.0.0.7:9092'), settle([], [[0, 2]]));
 
 const rangesIn = ({ store }: Ledger) =>
   store.externalClusters.get(key)?.settledLetters?.flatMap(({ ranges }) => ranges);

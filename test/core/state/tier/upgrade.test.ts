@@ -15,7 +15,7 @@ const raise = (level: number) => ({ type: 'tier.raiseLevel', level }) as const;
 
 describe('tier raise level', () => {
   test('a level is raised, said twice and never lowered', () => {
-    const ledger = new Ledger().accept(bootstrap);
+    const ledger = new Ledger(0).accept(bootstrap);
     assert.equal(ledger.store.featureLevel, 0);
     ledger.accept(raise(1), raise(1), raise(0));
     assert.equal(ledger.store.featureLevel, 1);
@@ -30,7 +30,7 @@ describe('tier raise level', () => {
 describe('what stands against a higher level', () => {
   const [self, other, witness] = bootstrap.members.map(({ name }) => name);
   assert.ok(self && other && witness);
-  const { store } = new Ledger().accept(bootstrap);
+  const { store } = new Ledger(0).accept(bootstrap);
   const old: PeerRelease = { connected: true, release: null, featureLevel: 0 };
   const current: PeerRelease = { connected: true, release: '1.2.3', featureLevel: FEATURE_LEVEL };
   const membersWith = (...peers: readonly [typeof self, PeerRelease][]) =>

@@ -4,7 +4,6 @@ import { type TestContext, test } from 'node:test';
 import { refusedSendAlerts } from '../../../../src/core/applications/refused-sends.ts';
 import { consumerGroupName, topicName } from '../../../../src/core/primitives/identifiers.ts';
 import { ownershipOf } from '../../../../src/core/state/applications/ownership.ts';
-import { GOVERNANCE_LEVEL } from '../../../../src/core/state/state-parts.ts';
 import { REQUEST, RESPONSE } from '../../../../src/rocketmq/wire/codes.ts';
 import { cluster, World } from '../../../core/sessions/fixture.ts';
 import { applicationOf } from '../../../core/state/applications/application-fixture.ts';
@@ -19,7 +18,6 @@ const GROUPS = { streams: ['orders'], both: TOPICS, joined: [], unseen: [] };
 async function tierWithLimits(t: TestContext) {
   const world = new World();
   const { node } = world;
-  node.store.featureLevel = GOVERNANCE_LEVEL;
   node.answer = (request) => (request.type === 'rateShares' ? world.ask(request) : assert.fail(request.type));
   for (const [group, topics] of Object.entries(GROUPS)) {
     const declared = {

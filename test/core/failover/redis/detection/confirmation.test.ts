@@ -8,8 +8,8 @@ import {
   siteName,
   term,
 } from '../../../../../src/core/primitives/identifiers.ts';
-import { createMetadata } from '../../../../../src/core/state/apply.ts';
 import { answered, masterReport, refused, silent, slaveReport } from '../../../detection/evidence-fixture.ts';
+import { testStore } from '../../../state/test-store.ts';
 import { adoptedGroup, KEY } from '../adopted-group.ts';
 import { addressOf, B1, M } from '../fake-servers.ts';
 import { leadingContext } from '../leading-context.ts';
@@ -50,7 +50,7 @@ test('a node probes afresh before it answers the leader, in the words that every
 });
 
 test('a server that this node does not know of yet is one that it never reached', () => {
-  const context = leadingContext(() => createMetadata());
+  const context = leadingContext(() => testStore());
   new ServerConfirmations(context, () => undefined).asked(LEADER, question, at(0));
   const [sent] = context.takeEffects();
   assert.ok(sent?.kind === 'send' && sent.message.type === 'confirmReply');

@@ -3,7 +3,6 @@ import { test } from 'node:test';
 import { must } from '../../../../../src/core/primitives/assert.ts';
 import type { Command } from '../../../../../src/core/state/command.ts';
 import type { Report, RotationTerms } from '../../../../../src/core/state/rotations/report-state.ts';
-import { ROTATIONS_LEVEL } from '../../../../../src/core/state/state-parts.ts';
 import { IDC_A, IDC_B } from '../../../state/broker-set-fixture.ts';
 import { command, NIGHTLY, scheduleRule, terms } from '../../../state/rotations/rotation-fixture.ts';
 import { adoptedGroup, type GroupTier, KEY } from '../adopted-group.ts';
@@ -19,7 +18,6 @@ function propose(tier: GroupTier, said: Command): void {
 
 function upgraded(): GroupTier {
   const tier = adoptedGroup();
-  propose(tier, { type: 'tier.raiseLevel', level: ROTATIONS_LEVEL });
   tier.tier.run(3_000);
   return tier;
 }

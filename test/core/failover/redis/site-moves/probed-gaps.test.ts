@@ -8,7 +8,6 @@ import type { Measurement } from '../../../../../src/core/leader/move-probes.ts'
 import { must } from '../../../../../src/core/primitives/assert.ts';
 import { nodeName } from '../../../../../src/core/primitives/identifiers.ts';
 import type { Command } from '../../../../../src/core/state/command.ts';
-import { MOVE_PROBES_LEVEL } from '../../../../../src/core/state/site-moves/drill-state.ts';
 import { reportView } from '../../../../../src/http/endpoints/report-views.ts';
 import { reportContent } from '../../../../../src/reports/content.ts';
 import { IDC_A, IDC_B, registration } from '../../../state/broker-set-fixture.ts';
@@ -30,7 +29,6 @@ const reportOf = ({ state }: GroupTier) => reportView(state, must(state.reports.
 
 function moving(begin: Command = drillBegin()): GroupTier {
   const tier = adoptedGroup();
-  propose(tier, { type: 'tier.raiseLevel', level: MOVE_PROBES_LEVEL });
   // A broker set is registered, because a tier without topics and broker sets expects no probes.
   propose(tier, registration(1));
   tier.tier.probesMoves = true;

@@ -6,8 +6,6 @@ import { must } from '../../../../../src/core/primitives/assert.ts';
 import type { SiteName } from '../../../../../src/core/primitives/identifiers.ts';
 import { seededRandom } from '../../../../../src/core/primitives/seeded-random.ts';
 import type { Command } from '../../../../../src/core/state/command.ts';
-import { MOVE_PROBES_LEVEL } from '../../../../../src/core/state/site-moves/drill-state.ts';
-import { ROTATIONS_LEVEL } from '../../../../../src/core/state/state-parts.ts';
 import { brokerSetWarnings } from '../../../../../src/http/endpoints/plan-warnings.ts';
 import { registration } from '../../../state/broker-set-fixture.ts';
 import { drillBegin } from '../../../state/ledger.ts';
@@ -27,9 +25,7 @@ function propose(world: BrokerTier, said: Command): void {
 }
 
 function upgraded(sites: readonly SiteName[] = [IDC_A, IDC_A, IDC_B], seed = 1): BrokerTier {
-  const world = new BrokerTier(sites, seed).begin();
-  propose(world, { type: 'tier.raiseLevel', level: ROTATIONS_LEVEL });
-  return world;
+  return new BrokerTier(sites, seed).begin();
 }
 
 function outcomeOf(world: BrokerTier): string | undefined {
@@ -101,7 +97,7 @@ test('the alert about a known fault holds no rotation back', () => {
 });
 
 test('the preview says that a set whose brokers cannot be asked is not moved, and it is not', () => {
-  const world = new BrokerTier([IDC_A, IDC_B]).upgraded().with({ obstacle: OBSTACLES.acl }).begin();
+  const world = new BrokerTier([IDC_A, IDC_B]).with({ obstacle: OBSTACLES.acl }).begin();
   world.run(8_000);
   const plan = world.tier.ask(world.leader, {
     type: 'drillPlan',
@@ -116,7 +112,7 @@ test('the preview says that a set whose brokers cannot be asked is not moved, an
 });
 
 test('a tier below the feature level leaves its sets alone', () => {
-  const world = new BrokerTier([IDC_A, IDC_B]).begin();
+  const world = new BrokerTier([IDC_A, IDC_B], 1, undefined, 0).begin();
   propose(world, drillBegin());
   world.run(3_000);
   assert.deepEqual(
@@ -144,7 +140,6 @@ test('a set without a broker elsewhere is named at once, and one whose slave is 
 /** A set of two, whose new master takes no writes until the old one follows it. */
 function pair(): BrokerTier {
   const world = upgraded([IDC_A, IDC_B]);
-  propose(world, { type: 'tier.raiseLevel', level: MOVE_PROBES_LEVEL });
   propose(world, { type: 'brokerSet.noteWrites', name: world.set.name, minInSyncReplicas: 2 });
   for (const broker of world.brokers) broker.minInSyncReplicas = 2;
   return world;

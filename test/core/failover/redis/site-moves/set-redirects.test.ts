@@ -23,7 +23,7 @@ import { BrokerTier, IDC_A, IDC_B } from '../../rocketmq/broker-tier.ts';
 
 /** TopicA is on the set that moves, and on broker-b if `isShared`. */
 function evacuating(isShared: boolean): BrokerTier {
-  const world = new BrokerTier([IDC_A, IDC_B]).upgraded().begin();
+  const world = new BrokerTier([IDC_A, IDC_B]).begin();
   const { cluster, name } = world.set;
   for (const { id, site } of world.brokers)
     world.commit(

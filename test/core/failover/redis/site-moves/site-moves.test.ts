@@ -14,7 +14,6 @@ import {
   siteName,
 } from '../../../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../../../src/core/primitives/limits.ts';
-import { PROGRAMS_LEVEL } from '../../../../../src/core/promotion/programs.ts';
 import type { Command } from '../../../../../src/core/state/command.ts';
 import type { Drill, DrillMove } from '../../../../../src/core/state/site-moves/drill-state.ts';
 import { adoptedGroup, declaration, type GroupTier, KEY, NODES } from '../adopted-group.ts';
@@ -158,7 +157,6 @@ test('a group that cannot be moved is tried again, listed with its reason, and h
 /** Evacuates two groups, while `program` acts on the master of the first one. */
 function evacuateUnder(program: (counters: ProgramCounters, isMoved: boolean) => void): GroupTier {
   const { tier } = withStock();
-  propose(tier, { type: 'tier.raiseLevel', level: PROGRAMS_LEVEL });
   tier.servers.of(M).programs.cachedScripts = 1;
   propose(tier, begin());
   tier.until(() => {
@@ -393,7 +391,6 @@ function moveAndChangeLeader(
   before: (counters: ProgramCounters) => void = () => undefined,
 ): GroupTier {
   const tier = adoptedGroup();
-  propose(tier, { type: 'tier.raiseLevel', level: PROGRAMS_LEVEL });
   before(tier.servers.of(M).programs);
   if (how === 'evacuation') propose(tier, begin());
   else assert.ok(tier.ask({ type: 'switchover', group: KEY, to: B1, planOnly: false, by: 'eve' }).ok);
