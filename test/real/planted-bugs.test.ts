@@ -29,7 +29,6 @@ async function huntFor(mutant: Mutant) {
   return found;
 }
 
-// simulation/scenarios.test.ts replays each scenario without its bug.
 for (const mutant of MUTANTS) {
   const { name, scenario, seeds } = mutant;
   if (scenario === undefined || seeds === undefined) continue;
@@ -38,10 +37,7 @@ for (const mutant of MUTANTS) {
     const uproot = copy.plant(mutant);
     const found = await huntInScenario(copy.directory, scenario);
     uproot();
-    assert.ok(
-      found.caught,
-      found.caught ? '' : `${found.why}; try: npm run -s sim:mutants -- --reseed --only ${name}`,
-    );
+    assert.ok(found.caught, found.caught ? '' : found.why);
   });
 }
 
@@ -56,6 +52,6 @@ test('a change that breaks nothing is not called a bug', async () => {
   const found = await huntFor(harmless);
   assert.deepEqual(found, { caught: false, seeds: LIVES, why: 'no violation' });
   assert.ok(copy !== null);
-  const replayed = await huntInScenario(copy.directory, 'master-that-dies');
-  assert.deepEqual(replayed, { caught: false, seeds: 1, why: 'no violation' });
+  const replayed = await huntInScenario(copy.directory, 'master-that-dies', 2);
+  assert.deepEqual(replayed, { caught: false, seeds: 2, why: 'no violation' });
 });

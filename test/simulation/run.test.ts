@@ -55,6 +55,13 @@ test('a seed is written down and replayed', async () => {
   const replayed = await sim('--replay', file);
   assert.equal(replayed.code, 0);
   assert.equal(replayed.stdout, seed.stdout);
+
+  const stepsOf = async (...options: readonly string[]): Promise<number> =>
+    Number(lastLine(await sim('--replay', file, '--json', ...options))['steps']);
+  const saved = await stepsOf();
+  const next = await stepsOf('--seed', '5');
+  assert.notEqual(next, saved, 'another seed gives the plan another history');
+  assert.equal(await stepsOf('--seeds', '2'), saved + next, 'a search begins with the saved seed');
 });
 
 test('a wrong call ends with 2 and says how it is done', async () => {

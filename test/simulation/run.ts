@@ -7,7 +7,7 @@ import { existsSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { parseArgs } from 'node:util';
 import { z } from 'zod';
 import { type Outcome, outcomeOf } from './command/live-seed.ts';
-import { formatScenario, lifeOf, parseScenario } from './command/scenario.ts';
+import { firstSeedOf, formatScenario, lifeOf, parseScenario } from './command/scenario.ts';
 import { shrunk } from './command/shrink.ts';
 import { addFailure, addLife, emptyTally, type Failure, missing, tallySchema } from './command/tally.ts';
 import type { PreparedLife, Profile } from './profiles/profile.ts';
@@ -17,9 +17,9 @@ const USAGE = `usage: npm run -s sim -- WHAT [OPTIONS]
   --seeds N         so many seeds, from the first on
   --for SECONDS     as many seeds as fit into so much time
   --seed N          one seed, with its transcript
-  --replay FILE     the plan of a kept scenario, with its transcript
+  --replay FILE     the plan of a kept scenario, with its transcript; with one of the above, on those seeds
 options
-  --first K         begin with seed K (1)
+  --first K         begin with seed K (1, or the seed of the scenario)
   --profile NAME    every run of this kind: ${profileNames.join(', ')}
   --state FILE      keep the progress of --seeds in a file, and resume from it
   --scenario FILE   with --seed: write plan and transcript to a file
@@ -53,7 +53,7 @@ function parseCall() {
         for: { type: 'string' },
         seed: { type: 'string' },
         replay: { type: 'string' },
-        first: { type: 'string', default: '1' },
+        first: { type: 'string' },
         profile: { type: 'string' },
         state: { type: 'string' },
         scenario: { type: 'string' },
@@ -75,13 +75,20 @@ function numberOf(option: string, text: string): number {
 const call = parseCall();
 const forced = call.profile === undefined ? null : profileNamed(call.profile);
 if (call.profile !== undefined && forced === null) usage(`there is no profile '${call.profile}'`);
-const profileFor = (seed: number): Profile => forced ?? profileOf(seed);
+const kept = call.replay === undefined ? null : parseScenario(readFileSync(call.replay, 'utf8'));
+const defaultSeed = kept === null ? 1 : firstSeedOf(kept);
+
+function profileFor(seed: number): Profile {
+  if (kept === null) return forced ?? profileOf(seed);
+  const profile = profileNamed(kept.profile) ?? usage(`there is no profile '${kept.profile}'`);
+  return { ...profile, prepare: (other) => lifeOf(kept, other) };
+}
 
 const commandFor = ({ seed, profile }: Pick<Failure, 'seed' | 'profile'>): string =>
-  `npm run -s sim -- --seed ${seed} --profile ${profile}`;
+  `npm run -s sim -- --seed ${seed} ${kept === null ? `--profile ${profile}` : `--replay ${call.replay}`}`;
 
 function loadState(file: string | undefined, first: number): State {
-  const fresh = { first, profile: forced?.name ?? null, next: first, tally: emptyTally() };
+  const fresh = { first, profile: call.replay ?? forced?.name ?? null, next: first, tally: emptyTally() };
   if (file === undefined || !existsSync(file)) return fresh;
   const state = stateSchema.parse(JSON.parse(readFileSync(file, 'utf8')));
   if (state.first !== first || state.profile !== fresh.profile)
@@ -97,7 +104,7 @@ function saveState(file: string | undefined, state: State): void {
 }
 
 async function runMany(seeds: number, limitMs: number): Promise<boolean> {
-  const state = loadState(call.state, numberOf('first', call.first));
+  const state = loadState(call.state, call.first === undefined ? defaultSeed : numberOf('first', call.first));
   const { tally } = state;
   const startedMs = performance.now();
   let saidMs = startedMs;
@@ -131,7 +138,8 @@ async function runMany(seeds: number, limitMs: number): Promise<boolean> {
 
 function report({ tally }: State, tookMs: number): boolean {
   const profiles = profileNames.flatMap((name) => profileNamed(name) ?? []);
-  const absent = missing(tally, profiles);
+  // A single plan need not have all the faults of its profile.
+  const absent = kept === null ? missing(tally, profiles) : [];
   const { seeds, steps, failures, lives } = tally;
   const ok = seeds > 0 && failures.length === 0 && absent.length === 0;
   if (call.json) {
@@ -164,12 +172,12 @@ function report({ tally }: State, tookMs: number): boolean {
   return ok;
 }
 
-function reportOne(seed: number | null, outcome: Outcome): boolean {
+function reportOne(seed: number, outcome: Outcome): boolean {
   if (!outcome.ok) process.stderr.write(`violates ${outcome.property}\n${outcome.detail}\n`);
   if (call.json) {
     const failed = outcome.ok ? [] : [{ property: outcome.property, detail: outcome.detail }];
     const steps = outcome.ok ? outcome.report.steps : 0;
-    const failedSeeds = outcome.ok || seed === null ? [] : [seed];
+    const failedSeeds = outcome.ok ? [] : [seed];
     process.stdout.write(
       `${JSON.stringify({ seeds: 1, steps, violations: failed.length, failedSeeds, failures: failed })}\n`,
     );
@@ -196,23 +204,17 @@ async function runSeed(seed: number): Promise<boolean> {
     const story = outcome.ok ? '' : `Seed ${seed} violated: ${outcome.property}.`;
     writeFileSync(
       call.scenario,
-      formatScenario({ story, profile: profile.name, plan: life.plan, transcript }),
+      formatScenario({ story, reaches: [], profile: profile.name, plan: life.plan, transcript }),
     );
   }
   return reportOne(seed, outcome);
 }
 
-async function replay(file: string): Promise<boolean> {
-  const life = lifeOf(parseScenario(readFileSync(file, 'utf8')));
-  return reportOne(null, await outcomeOf(life, (line) => process.stdout.write(`${line}\n`)));
-}
-
 async function main(): Promise<boolean> {
-  const ways = [call.seeds, call.for, call.seed, call.replay].filter((way) => way !== undefined);
+  const ways = [call.seeds, call.for, call.seed].filter((way) => way !== undefined);
   if (call.seed !== undefined && ways.length === 1) return runSeed(numberOf('seed', call.seed));
-  if (call.replay !== undefined && ways.length === 1) return replay(call.replay);
-  if (call.seed !== undefined || call.replay !== undefined || ways.length === 0)
-    return usage('say what to run');
+  if (kept !== null && ways.length === 0) return runSeed(defaultSeed);
+  if (call.seed !== undefined || ways.length === 0) return usage('say what to run');
   const seeds = call.seeds === undefined ? Number.POSITIVE_INFINITY : numberOf('seeds', call.seeds);
   const limitMs = call.for === undefined ? Number.POSITIVE_INFINITY : numberOf('for', call.for) * 1_000;
   return runMany(seeds, limitMs);

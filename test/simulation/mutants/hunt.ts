@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import path from 'node:path';
 import { z } from 'zod';
 import { repositoryRoot } from '../../support/repository.ts';
+import { SCENARIO_SEEDS } from '../command/marks.ts';
 
 /**
  * A planted bug may also make a run loop for ever. No oracle has reported a violation then, so it does not count as
@@ -12,17 +13,12 @@ const MAX_CPU_SECONDS = 900;
 
 const summarySchema = z.looseObject({
   seeds: z.int(),
-  failures: z.array(z.looseObject({ seed: z.int().optional(), property: z.string() })),
+  failures: z.array(z.looseObject({ seed: z.int(), property: z.string() })),
 });
 
 export type Hunt =
-  | {
-      readonly caught: true;
-      readonly seeds: number;
-      /** Null where a kept scenario was replayed. */
-      readonly seed: number | null;
-      readonly property: string;
-    }
+  | { readonly caught: true; readonly seeds: number; readonly seed: number; readonly property: string }
+  /** Here, `seeds` counts the runs that passed. */
   | { readonly caught: false; readonly seeds: number; readonly why: string };
 
 async function lives(directory: string, line: readonly string[]): Promise<Hunt> {
@@ -50,15 +46,25 @@ async function lives(directory: string, line: readonly string[]): Promise<Hunt> 
   const [failure] = failures;
   return failure === undefined
     ? { caught: false, seeds, why: 'no violation' }
-    : { caught: true, seeds, seed: failure.seed ?? null, property: failure.property };
+    : { caught: true, seeds, seed: failure.seed, property: failure.property };
 }
 
-export const hunt = (directory: string, profile: string, seeds: number, first = 1): Promise<Hunt> =>
-  lives(directory, ['--profile', profile, '--seeds', String(seeds), '--first', String(first), '--stop']);
+/** A run that also breaks a promise without the planted bug shows nothing about it, so the build has to pass its seed. */
+async function search(directory: string, plans: readonly string[], seeds: number): Promise<Hunt> {
+  const found = await lives(directory, [...plans, '--seeds', String(seeds), '--stop']);
+  if (!found.caught) return found;
+  const sameSeed = [...plans, '--seeds', '1', '--first', String(found.seed)];
+  const control = await lives(path.join(repositoryRoot, 'dist'), sameSeed);
+  if (!control.caught && control.seeds === 1) return found;
+  const why = `seed ${found.seed} fails without a planted bug, too: ${found.property}`;
+  return { caught: false, seeds: found.seeds - 1, why };
+}
 
-export const scenarioFile = (scenario: string): string =>
-  path.join(repositoryRoot, 'test', 'scenarios', `${scenario}.json`);
+export const hunt = (directory: string, profile: string, seeds: number): Promise<Hunt> =>
+  search(directory, ['--profile', profile], seeds);
 
-/** One run: that of a kept scenario. */
-export const huntInScenario = (directory: string, scenario: string): Promise<Hunt> =>
-  lives(directory, ['--replay', scenarioFile(scenario)]);
+/** Searches the plan of a kept scenario, because a change to the product's timing can lead any one seed past the bug. */
+export function huntInScenario(directory: string, scenario: string, seeds = SCENARIO_SEEDS): Promise<Hunt> {
+  const file = path.join(repositoryRoot, 'test', 'scenarios', `${scenario}.json`);
+  return search(directory, ['--replay', file], seeds);
+}

@@ -20,8 +20,8 @@ export type Mutant = Change & {
   /** Runs within which it must be caught; {@link DEFAULT_SEEDS} where it is left out and there is no scenario. */
   readonly seeds?: number;
   /**
-   * Name of the kept scenario that shows it. Where chance hardly ever leads there, `seeds` is left out, and the scenario is
-   * replayed instead of a hunt.
+   * Name of the kept scenario that shows it. Where chance hardly ever leads there, `seeds` is left out, and the hunt
+   * searches the seeds of that scenario.
    */
   readonly scenario?: string;
 };

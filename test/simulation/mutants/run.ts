@@ -2,7 +2,6 @@
  * `npm run -s sim:mutants`: plants one bug after the other, and lets the simulation find it. Exits with 0 if every bug
  * was caught within its bound and the unchanged code passed, with 1 otherwise, and with 2 for wrong arguments.
  */
-import path from 'node:path';
 import { parseArgs } from 'node:util';
 import Table from 'cli-table3';
 import { repositoryRoot } from '../../support/repository.ts';
@@ -10,17 +9,15 @@ import { type Hunt, hunt, huntInScenario } from './hunt.ts';
 import { MUTANTS } from './list.ts';
 import { DEFAULT_SEEDS, type Mutant } from './mutant.ts';
 import { PlantedCopy } from './plant.ts';
-import { reseed } from './reseed.ts';
 
 const USAGE = `usage: npm run -s sim:mutants [-- OPTIONS]
   --only NAME    this one, or all of this profile (may be repeated)
   --shard I/N    every Nth one, beginning with the Ith
-  --reseed       first give another seed to each kept scenario that no longer shows its bug
   --list         say which there are
   --json         one object as the last line
 `;
 const EXIT_USAGE = 2;
-/** How many runs the unchanged code has to pass. A few suffice: `huntFor` has a control for each bug. */
+/** How many runs the unchanged code has to pass. A few suffice: each hunt has a control of its own. */
 const CONTROL_SEEDS = 3;
 
 type Row = { readonly name: string; readonly seconds: number; readonly hunt: Hunt };
@@ -36,7 +33,6 @@ function parseCall() {
       options: {
         only: { type: 'string', multiple: true, default: [] },
         shard: { type: 'string', default: '1/1' },
-        reseed: { type: 'boolean', default: false },
         list: { type: 'boolean', default: false },
         json: { type: 'boolean', default: false },
       },
@@ -80,23 +76,9 @@ async function timed(
   return { name, seconds, hunt: found };
 }
 
-/** A run that breaks a promise without the planted bug shows nothing about it. */
-async function huntFor(copy: PlantedCopy, mutant: Mutant): Promise<Hunt> {
-  const { profile, seeds = DEFAULT_SEEDS } = mutant;
-  const scenario = mutant.seeds === undefined ? mutant.scenario : undefined;
-  const inLife = (directory: string, seed: number | null): Promise<Hunt> =>
-    scenario === undefined ? hunt(directory, profile, 1, seed ?? 1) : huntInScenario(directory, scenario);
-  const found =
-    scenario === undefined ? await hunt(copy.directory, profile, seeds) : await inLife(copy.directory, null);
-  if (!found.caught) return found;
-  const asItIs = await inLife(path.join(repositoryRoot, 'dist'), found.seed);
-  return asItIs.caught || asItIs.seeds !== 1
-    ? {
-        caught: false,
-        seeds: found.seeds,
-        why: `${scenario ?? `seed ${found.seed}`} fails without the planted bug, too`,
-      }
-    : found;
+function huntFor(copy: PlantedCopy, { profile, seeds, scenario }: Mutant): Promise<Hunt> {
+  if (seeds === undefined && scenario !== undefined) return huntInScenario(copy.directory, scenario);
+  return hunt(copy.directory, profile, seeds ?? DEFAULT_SEEDS);
 }
 
 async function huntAll(
@@ -143,9 +125,6 @@ async function main(): Promise<boolean> {
   }
   const copy = new PlantedCopy(repositoryRoot);
   try {
-    if (call.reseed)
-      for (const scenario of new Set(mutants.flatMap((mutant) => mutant.scenario ?? [])))
-        await reseed(copy, scenario);
     const { control, rows } = await huntAll(copy, mutants);
     const survivors = rows.filter((row) => !row.hunt.caught).map(({ name }) => name);
     const accused = control.filter(({ hunt: found }) => controlFailed(found));
