@@ -25,7 +25,6 @@ import type { ShareBytes } from '../core/state/budget.ts';
 import type { BrokerKind } from '../core/state/state.ts';
 import { createStallDetector, STALL_LIMITS } from '../platform/clock.ts';
 import { freeSoon } from '../platform/garbage-collection.ts';
-import { HeldReplies } from './held-replies.ts';
 
 const LATE_TICK_MS = 40;
 
@@ -62,7 +61,6 @@ export class Runtime {
   #loop: RunnableLoop;
   readonly #ports: RuntimePorts;
   readonly #replies = new Map<number, (reply: ClientReply) => void>();
-  readonly #heldReplies = new HeldReplies();
   readonly #listeners = new Set<(event: TierEvent) => void>();
   readonly #appliedListeners = new Set<() => void>();
   #nextRequestId = 1;
@@ -99,10 +97,11 @@ export class Runtime {
   stop(): void {
     this.#stage = 'stopped';
     clearInterval(this.#ticker);
+    for (const { requester, reply } of this.#loop.takeHeldReplies())
+      if (requester.kind === 'local') this.#reply(requester.requestId, reply);
     const unknown = refused('timedOut', 'This node is stopping; ask another one what became of the request.');
     for (const resolve of this.#replies.values()) resolve(unknown);
     this.#replies.clear();
-    this.#heldReplies.sendAll();
   }
 
   /**
@@ -155,7 +154,6 @@ export class Runtime {
       for (const effect of effects) this.#perform(effect);
       if (this.#loop.state().appliedIndex !== appliedIndex)
         for (const listener of this.#appliedListeners) listener();
-      this.#heldReplies.sendDue(this.#loop.state().appliedIndex, now.monotonicMs);
     } catch (error) {
       this.#fail(error);
     }
@@ -272,7 +270,7 @@ export class Runtime {
         transport.send(effect.to, effect.message);
         return;
       case 'reply':
-        this.#reply(effect);
+        this.#reply(effect.requestId, effect.reply);
         return;
       case 'publish':
         this.#publish(effect.event);
@@ -313,17 +311,9 @@ export class Runtime {
     }
   }
 
-  #reply({ requestId, reply }: Extract<NodeEffect, { kind: 'reply' }>): void {
-    const resolve = this.#replies.get(requestId);
-    if (resolve === undefined) return;
+  #reply(requestId: number, reply: ClientReply): void {
+    this.#replies.get(requestId)?.(reply);
     this.#replies.delete(requestId);
-    if (reply.ok && reply.value.kind === 'committed' && reply.value.index > this.#loop.state().appliedIndex)
-      this.#heldReplies.hold({
-        index: reply.value.index,
-        sinceMs: this.#steppedMs,
-        send: () => resolve(reply),
-      });
-    else resolve(reply);
   }
 
   #afterWrite(write: Promise<void>, done: NodeInput): void {

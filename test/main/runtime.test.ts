@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
-import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { RocketmqPort } from '../../src/core/leader/rocketmq-port.ts';
 import type { LogPort, NodeEffect, NodeInput, PeerMessage } from '../../src/core/node/ports.ts';
 import {
@@ -13,7 +12,6 @@ import {
   term,
 } from '../../src/core/primitives/identifiers.ts';
 import { accepted } from '../../src/core/primitives/refusal.ts';
-import { LONGEST_HOLD_MS } from '../../src/main/held-replies.ts';
 import { type RunnableLoop, Runtime } from '../../src/main/runtime.ts';
 import { testStore } from '../core/state/test-store.ts';
 
@@ -49,6 +47,7 @@ function scenery(
   const loop: RunnableLoop = {
     tickIntervalMs: () => 10,
     leads: () => true,
+    takeHeldReplies: () => [],
     nodesSharing: () => [],
     step: (input) => {
       assert.equal(depth, 0, 'inputs never nest');
@@ -167,30 +166,16 @@ test('listeners hear of each input that has applied something, until they leave'
   assert.deepEqual(heard, [1, 2]);
 });
 
-for (const event of ['the change is applied', 'the longest hold is over', 'the node stops'] as const)
-  test(`a follower holds the reply to a committed change until ${event}`, async () => {
-    const store = testStore();
-    const reply = accepted({ kind: 'committed', index: 2 } as const);
-    const { runtime, loop, fromPeer, passTime } = scenery((input) => {
-      if (input.kind === 'peer') store.appliedIndex += 1;
-      return input.kind === 'request' ? [{ kind: 'reply', requestId: input.requestId, reply }] : [];
-    }, neverDone);
-    loop.state = () => store;
-    runtime.start();
-    const command = { type: 'keyValue.set', key: 'owner', value: 'team-shop' } as const;
-    const answer = runtime.nodeApi().submit({ type: 'propose', command });
-    const answerSoFar = () => Promise.race([answer, nextTurn('none')]);
-
-    passTime(LONGEST_HOLD_MS - 1);
-    fromPeer();
-    assert.equal(await answerSoFar(), 'none');
-
-    if (event === 'the change is applied') fromPeer();
-    else if (event === 'the node stops') runtime.stop();
-    else passTime(1);
-    runtime.input({ kind: 'tick' });
-    assert.equal(await answerSoFar(), reply);
-  });
+test('a node that stops sends the replies that its loop holds', async () => {
+  const reply = accepted({ kind: 'committed', index: 2 } as const);
+  const { runtime, loop } = scenery(() => [], neverDone);
+  loop.takeHeldReplies = () => [{ requester: { kind: 'local', requestId: 1 }, reply }];
+  runtime.start();
+  const command = { type: 'keyValue.set', key: 'owner', value: 'team-shop' } as const;
+  const answer = runtime.nodeApi().submit({ type: 'propose', command });
+  runtime.stop();
+  assert.equal(await answer, reply);
+});
 
 test('a node that was admitted starts with the loop that knows of it', () => {
   const { runtime, loop, inputs } = scenery(() => [], neverDone);

@@ -194,8 +194,8 @@ const moveShape = { group: groupKeySchema, to: replicaIdSchema.nullable() };
 /** The requests that a follower forwards to the leader. */
 export const forwardedRequestSchema = z.discriminatedUnion('type', [
   /**
-   * Proposes one command, which is validated when it is applied. `untilApplied` delays the reply until the node that
-   * was asked has applied it.
+   * Proposes one command, which is validated when it is applied. The reply waits until the node that was asked has
+   * applied it, but at most for `LONGEST_HOLD_MS`. With `untilApplied` it waits on, and is refused on a timeout.
    */
   z.object({ type: z.literal('propose'), command: commandSchema, untilApplied: z.boolean().optional() }),
   /**

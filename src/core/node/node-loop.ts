@@ -219,7 +219,14 @@ export class NodeLoop {
         this.#askToSettle();
       }
     }
+    // This is not left to `#tick`, because ticks wait in the inbox while the disk hangs.
+    if (input.kind === 'tick') this.#out.answerAll(this.#pending.release(now.monotonicMs));
     return this.#out.take();
+  }
+
+  /** Takes the replies to committed changes that this node has not applied yet. A node sends them when it stops. */
+  takeHeldReplies(): ReturnType<PendingRequests['release']> {
+    return this.#pending.release(Number.POSITIVE_INFINITY);
   }
 
   /**

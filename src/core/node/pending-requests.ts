@@ -17,8 +17,17 @@ import type { NodeEffect } from './ports.ts';
 
 type Waiting = { readonly requester: Requester; readonly deadlineMs: number };
 type WaitingForIndex = Waiting & { readonly term: number };
-/** A request that was forwarded to the leader. `untilApplied`: answer only once this node has applied the outcome. */
+/** A request that was forwarded to the leader. `untilApplied`: it fails unless this node applies the outcome in time. */
 type Forwarded = Waiting & { readonly untilApplied: boolean };
+export type IndexedValue = ReplyValue & { readonly index: number };
+/** A reply that waits until this node has applied its index. At `releaseMs`, if it has one, it is sent anyway. */
+type Barrier = Waiting & { readonly value: IndexedValue; readonly releaseMs: number | null };
+
+/**
+ * How long a follower holds the reply to a change that it has not applied, unless the request says `untilApplied`. The
+ * change is committed, so a follower whose disk hangs must not make it look like a failure.
+ */
+export const LONGEST_HOLD_MS = 1_000;
 
 type Answer = { readonly requester: Requester; readonly reply: ClientReply };
 
@@ -32,6 +41,8 @@ const outcomeUnknown = (requester: Requester, code: 'timedOut' | 'notLeader'): A
   ),
 });
 
+const answerOf = ({ requester, value }: Barrier): Answer => ({ requester, reply: { ok: true, value } });
+
 export type PendingRequests = ReturnType<typeof createPendingRequests>;
 
 export function createPendingRequests(requestTimeoutMs: number) {
@@ -41,8 +52,7 @@ export function createPendingRequests(requestTimeoutMs: number) {
   const forwards = new Map<number, Forwarded>();
   /** Reads that wait for a quorum, by read id. */
   const reads = new Map<number, Waiting>();
-  /** Answers that wait until an index is applied. */
-  let barriers: (Waiting & { readonly value: ReplyValue & { readonly index: number } })[] = [];
+  let barriers: Barrier[] = [];
   let nextDeadlineCheckMs = 0;
 
   const size = (): number => proposals.size + forwards.size + reads.size + barriers.length;
@@ -84,18 +94,23 @@ export function createPendingRequests(requestTimeoutMs: number) {
       return waiting?.requester ?? null;
     },
 
-    waitForApplied(
-      value: ReplyValue & { readonly index: number },
-      requester: Requester,
-      nowMs: number,
-    ): void {
-      barriers.push({ value, requester, deadlineMs: nowMs + requestTimeoutMs });
+    waitForApplied(value: IndexedValue, requester: Requester, untilApplied: boolean, nowMs: number): void {
+      const deadlineMs = untilApplied ? nowMs + requestTimeoutMs : Number.POSITIVE_INFINITY;
+      const releaseMs = untilApplied ? null : nowMs + Math.min(LONGEST_HOLD_MS, requestTimeoutMs);
+      barriers.push({ value, requester, deadlineMs, releaseMs });
     },
     applied(appliedIndex: number): Answer[] {
       if (barriers.length === 0) return [];
       const reached = barriers.filter(({ value }) => value.index <= appliedIndex);
       if (reached.length > 0) barriers = barriers.filter(({ value }) => value.index > appliedIndex);
-      return reached.map(({ requester, value }) => ({ requester, reply: { ok: true, value } }));
+      return reached.map(answerOf);
+    },
+    /** Takes the replies that have been held for `LONGEST_HOLD_MS`. */
+    release(nowMs: number): Answer[] {
+      const isDue = ({ releaseMs }: Barrier): boolean => releaseMs !== null && releaseMs <= nowMs;
+      const due = barriers.filter(isDue);
+      if (due.length > 0) barriers = barriers.filter((barrier) => !isDue(barrier));
+      return due.map(answerOf);
     },
 
     /** This node is no longer the leader, so the outcome of its pending proposals and reads is unknown. */

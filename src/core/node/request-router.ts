@@ -21,7 +21,7 @@ import { checkCommand } from '../state/command-codec.ts';
 import { CONSUMERS_LEVEL } from '../state/state-parts.ts';
 import type { AppliedState } from './applied-state.ts';
 import { mayDecide } from './leader-watch.ts';
-import type { Outgoing, PendingRequests } from './pending-requests.ts';
+import type { IndexedValue, Outgoing, PendingRequests } from './pending-requests.ts';
 import { SessionForwards } from './session-forwards.ts';
 
 /**
@@ -108,7 +108,10 @@ export class RequestRouter {
     this.#passOn(requester, request, now);
   }
 
-  /** Handles the leader's reply to a forwarded request. */
+  /**
+   * Handles the leader's reply to a forwarded request. The leader can confirm a change before this node has applied it.
+   * The reply then waits, so that the client's next read on this node shows the change (read-your-writes).
+   */
   forwardReply(forwardId: number, reply: ClientReply, now: Instant): void {
     const { pending, out } = this.#parts;
     const client = this.#sessionForwards.take(forwardId);
@@ -116,8 +119,8 @@ export class RequestRouter {
     const waiting = pending.takeForward(forwardId);
     if (waiting === null) return;
     if (reply.ok && isTrueOnceApplied(reply.value)) this.#awaitApplied(reply.value, waiting.requester, now);
-    else if (reply.ok && reply.value.kind === 'committed' && waiting.untilApplied)
-      this.#awaitApplied(reply.value, waiting.requester, now);
+    else if (reply.ok && reply.value.kind === 'committed')
+      this.#awaitApplied(reply.value, waiting.requester, now, waiting.untilApplied);
     else out.answer(waiting.requester, reply);
   }
 
@@ -233,8 +236,8 @@ export class RequestRouter {
     out.answer(requester, refused('noLeader', 'This leader cannot confirm reads yet; try again shortly.'));
   }
 
-  #awaitApplied(value: ReplyValue & { readonly index: number }, requester: Requester, now: Instant): void {
-    this.#parts.pending.waitForApplied(value, requester, now.monotonicMs);
+  #awaitApplied(value: IndexedValue, requester: Requester, now: Instant, untilApplied = true): void {
+    this.#parts.pending.waitForApplied(value, requester, untilApplied, now.monotonicMs);
     this.applied();
   }
 }

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import type { ClientRequest } from '../../../src/core/leader/requests.ts';
 import { Inbox, waitsForDisk } from '../../../src/core/node/node-loop.ts';
+import { LONGEST_HOLD_MS } from '../../../src/core/node/pending-requests.ts';
 import type { NodeInput } from '../../../src/core/node/ports.ts';
 import {
   clusterName,
@@ -396,12 +397,42 @@ describe('node loop', () => {
     const plain = tier.request(follower, { type: 'propose', command });
     tier.run(200);
     assert.equal(tier.loop(other).state().keyValues.get('seen'), 'v');
-    assert.equal(tier.reply(plain)?.ok, true);
+    tier.run(LONGEST_HOLD_MS - 300);
+    assert.equal(tier.reply(plain), null);
+    tier.run(300);
+    assert.equal(tier.reply(plain)?.ok, true, 'a disk that hangs does not make a committed change fail');
     assert.equal(tier.reply(ticket), null);
     tier.releaseDisk(follower);
     tier.runUntil(() => tier.reply(ticket) !== null);
     assert.equal(tier.reply(ticket)?.ok, true);
     assert.equal(tier.loop(follower).state().keyValues.get('seen'), 'v');
+  });
+
+  test('a follower holds the reply to a committed change until it has applied the change', () => {
+    const { tier } = foundedTier();
+    const follower = tier.follower();
+    tier.stalledDisks.add(follower);
+    const ticket = tier.request(follower, set('seen'));
+    tier.run(200);
+    assert.equal(tier.reply(ticket), null);
+    tier.releaseDisk(follower);
+    tier.run(100);
+    assert.equal(tier.reply(ticket)?.ok, true);
+    assert.equal(tier.loop(follower).state().keyValues.get('seen'), 'v');
+  });
+
+  test('a follower that stops releases its held replies, but none that must wait until it is applied', () => {
+    const { tier } = foundedTier();
+    const follower = tier.follower();
+    const command = { type: 'keyValue.set', key: 'seen', value: 'v' } as const;
+    tier.stalledDisks.add(follower);
+    tier.request(follower, { type: 'propose', command, untilApplied: true });
+    tier.request(follower, { type: 'propose', command });
+    tier.run(200);
+    const held = tier.loop(follower).takeHeldReplies();
+    const value = { kind: 'committed', index: tier.loop(follower).state().appliedIndex + 2 };
+    assert.equal(held.length, 1);
+    assert.deepEqual(held[0]?.reply, { ok: true, value });
   });
 
   test('whoever changes a broker set is answered once the change is applied on the node that was asked', () => {
