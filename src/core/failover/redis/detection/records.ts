@@ -80,7 +80,7 @@ export function noteSuspicion(
     reason,
     outcome,
     step: outcome,
-    detail: lineText(open, detail),
+    detail: wholeSentences(lineText(open, detail)),
     evidence,
     candidates,
     predictedLossBytes,
@@ -223,6 +223,14 @@ export function noteFencedReturn(
   addStep(context, record, { step: 'oldMasterFenced', detail, measuredLossBytes: bytes }, now);
 }
 
+/** Leaves out the sentences that do not fit into a history line. The state would cut it anywhere, even within a command. */
+function wholeSentences(detail: string): string {
+  if (detail.length <= LIMITS.textCharacters) return detail;
+  const lastFullStop = detail.lastIndexOf('. ', LIMITS.textCharacters - 1);
+  // A long sentence is worth more in part than not at all.
+  return lastFullStop < LIMITS.textCharacters / 2 ? detail : detail.slice(0, lastFullStop + 1);
+}
+
 type Line = { readonly step: string; readonly detail: string; readonly measuredLossBytes: bigint | null };
 
 /**
@@ -240,10 +248,11 @@ function mayAddStep({ steps }: HistoryRecord, line: Line, once: 'step' | 'line')
 export function addStep(
   context: Context,
   record: HistoryRecord | null,
-  line: Line,
+  given: Line,
   now: Instant,
   once: 'step' | 'line' = 'step',
 ): void {
+  const line = { ...given, detail: wholeSentences(given.detail) };
   if (record === null || !mayAddStep(record, line, once)) return;
   context.emit({
     kind: 'propose',

@@ -158,7 +158,7 @@ describe('unprovable', () => {
   const force = (tier: GroupTier, unsafe: boolean, note?: string) =>
     tier.ask({ type: 'failover', group: KEY, to: null, unsafe, by: 'eve', note });
 
-  test('alert, refusal and history name who is missing and why, the worst case, and the command', () => {
+  test('alert and refusal name who is missing, the worst case and the command; the history cuts no command', () => {
     const tier = stranded();
     assert.match(tier.alert('unprovable'), SAYS);
     const refused = force(tier, false);
@@ -168,7 +168,7 @@ describe('unprovable', () => {
     const note = tier.notes.at(-1);
     assert.equal(note?.outcome, 'unprovable');
     assert.equal(note?.loss.predictedBytes, 30n);
-    assert.match(note?.steps.at(-1)?.detail ?? '', SAYS);
+    assert.match(note?.steps.at(-1)?.detail ?? '', /Missing: m, a2\. Worst-case loss: 30 bytes .*\.$/);
   });
 
   test('whoever forces it stands in the record with the reason, beside what was predicted and what was measured', () => {
@@ -191,8 +191,8 @@ describe('unprovable', () => {
     );
   });
 
-  test('after a restart of all servers the one whose data is kept has to be named, by what each of them holds', () => {
-    const tier = adoptedGroup();
+  test('at feature level 0, the server whose data is kept after a restart of all has to be named', () => {
+    const tier = adoptedGroup({}, 1, undefined, 0);
     tier.servers.kill(A2);
     tier.until(() => tier.members.join() === 'b1' && tier.group.syncSets.length === 1, 'a2 is out', 10_000);
     for (const id of [M, B1]) tier.servers.kill(id);
