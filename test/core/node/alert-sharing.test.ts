@@ -72,7 +72,8 @@ test('an alert whose cause ends during the election is cleared once on every nod
   group.servers.kill(B1);
   group.tier.run(10_000);
   group.servers.restart(B1);
-  const survivors = loseLeader(group, RECHECK_MS + 5_000);
+  // The witness may win the election and hand over. Each new leader checks the inherited alerts anew.
+  const survivors = loseLeader(group, 2 * RECHECK_MS + 5_000);
   assert.deepEqual(
     group.tier.alertEvents.toSorted(),
     survivors.map((node) => `${node} alertCleared noAnswer/server/${KEY}/${B1}`).sort(),

@@ -116,12 +116,12 @@ test('the servers of a removed group are given back, also one that an action is 
   tier.tier.run(100);
   assert.deepEqual(
     [M, A2, B1].map((id) => tier.servers.of(id).released),
-    [true, true, false],
+    [false, true, false],
+    'the master is released last',
   );
   tier.tier.holdControlAction = () => false;
   tier.tier.releaseControlActions();
-  tier.tier.run(100);
-  assert.equal(tier.servers.of(B1).released, true);
+  tier.until(() => [M, B1].every((id) => tier.servers.of(id).released), 'all are released', 500);
   const controlled = tier.servers.done.length;
   tier.tier.run(2_000);
   assert.equal(tier.servers.done.length, controlled);
@@ -245,12 +245,14 @@ test('a command of somebody else that is applied first does not stand for the on
   const coordinator = newCoordinator(tier.leader, () => state);
   lead(coordinator, tier.leader, now, 1_000);
   coordinator.tick(now);
+  const ofTarget = tier.servers.probe(addressOf(B1), tier.leader);
+  coordinator.observed({ ref: { group: KEY, replica: B1 }, fresh: false, outcome: ofTarget }, now);
   const requester = { kind: 'local', requestId: 1 } as const;
   const request = { type: 'failover', group: KEY, to: B1, unsafe: true, by: 'eve' } as const;
   const asked = coordinator.request(requester, request, now);
   assert.deepEqual(
     asked.flatMap((effect) => (effect.kind === 'propose' ? [effect.command.type] : [])),
-    ['group.fence'],
+    ['group.raiseFloor', 'group.fence'],
   );
   const outcome = tier.servers.probe(addressOf(M), tier.leader);
   coordinator.observed({ ref: { group: KEY, replica: M }, fresh: false, outcome }, now);

@@ -428,6 +428,7 @@ export function foundedTier(
       command: { type: 'tier.raiseLevel', level: featureLevel },
     });
     if (!raised.ok) throw new Error(raised.refusal.message);
+    tier.runUntil(() => PLACES.every(({ node }) => tier.loop(node).state().featureLevel === featureLevel));
   }
   return { tier, leader };
 }

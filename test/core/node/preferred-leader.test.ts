@@ -15,6 +15,10 @@ test('the witness leads while the link between the IDCs is cut, and hands over a
   for (const node of [A, B]) tier.cut.add(`${node}>${WITNESS}`);
   tier.run(3_000);
   for (const node of [A, B]) tier.cut.delete(`${node}>${WITNESS}`);
+  tier.run(3_000);
+  // Any node can win this election. The witness is the only one to which the others can hand over.
+  const winner = tier.leader() ?? assert.fail('no node leads');
+  if (winner !== WITNESS) tier.input(winner, { kind: 'handOver' });
   assert.ok(tier.runUntil(() => tier.leader() === WITNESS));
   const { term } = tier.loop(WITNESS).status(tier.now);
   tier.run(15_000);

@@ -112,9 +112,8 @@ test('a refused command leaves the state as it was', () => {
   const logged = log.map(withTransaction);
   const examples = [...Object.values(everyCommand), ...REFUSED_VARIANTS].flatMap(withTransaction);
   const refusedTypes: string[] = [];
-  const ledger = new Ledger();
-  // A command for this would shift the log indexes, which some commands of the log name.
-  ledger.store.featureLevel = FEATURE_LEVEL;
+  // The level is named, so that the older level which the log raises does not replace it.
+  const ledger = new Ledger(FEATURE_LEVEL);
   for (const [position, next] of log.entries()) {
     const commands = logged.slice(Math.max(0, position - NEIGHBOURS), position + NEIGHBOURS + 1).flat();
     if (position % ENTRIES_BETWEEN_EXAMPLES === 0) commands.push(...examples);

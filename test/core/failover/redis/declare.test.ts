@@ -157,7 +157,9 @@ test('a forced move is refused where it could not be proven, and made where the 
   assert.equal(codeOf(reply), 'unprovable');
   assert.match(messageOf(reply), /Nothing was done.*--unsafe/);
   assert.equal(tier.phase(), 'active 1');
+  assert.equal(codeOf(tier.ask({ ...move, unsafe: true })), 'brokerUnreachable');
   tier.servers.restart(B1);
+  tier.tier.run(1_500);
   assert.equal(codeOf(tier.ask({ ...move, unsafe: true })), 'accepted');
   tier.until(() => tier.phase() === 'active 2', 'a new epoch', 5_000);
   assert.equal(tier.group.master, B1);

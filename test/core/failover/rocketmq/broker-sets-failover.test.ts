@@ -195,15 +195,22 @@ test('a role change goes through whichever node reaches the broker, and is said 
   assert.ok(world.asked.includes(`${other} ${world.currentMaster.address} changeRole`));
 });
 
-test('what an old leader had asked for is asked again by the next one', () => {
+test('what an old leader had asked for is asked again by the next one', (context) => {
   const world = running();
+  // The old leader's notices are lost, because a broker that has taken its role is not told again.
+  for (const broker of world.brokers) {
+    const answer = broker.answer.bind(broker);
+    const withoutNotices: typeof answer = (ask) =>
+      ask.kind === 'changeRole' ? { kind: 'silent', waitedMs: 300 } : answer(ask);
+    context.mock.method(broker, 'answer', withoutNotices);
+  }
   world.kill(1);
   world.until(() => world.set.masterEpoch === 2, 'elected');
   const elected = world.currentMaster;
   world.asked.length = 0;
   const { leader } = world;
   world.tier.crash(leader);
-  // What the crashed one said may have arrived; whoever is told twice takes no harm.
+  context.mock.restoreAll();
   world.until(
     () => world.tier.leader() !== null && world.asked.some((line) => line.endsWith('changeRole')),
     'asked',

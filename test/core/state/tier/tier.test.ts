@@ -58,10 +58,14 @@ describe('token add', () => {
   });
 
   test('tokens are limited', () => {
-    const ledger = new Ledger().accept(bootstrap);
-    for (let number = 1; number < LIMITS.tokensWithoutRoles; number += 1)
-      ledger.accept(addToken(`t-${number}`));
-    ledger.refuse(addToken('one-more'), 'limitReached');
+    for (const [ledger, limit] of [
+      [new Ledger(0), LIMITS.tokensWithoutRoles],
+      [new Ledger(), LIMITS.operatorTokens],
+    ] as const) {
+      ledger.accept(bootstrap);
+      for (let number = 1; number < limit; number += 1) ledger.accept(addToken(`t-${number}`));
+      ledger.refuse(addToken('one-more'), 'limitReached');
+    }
   });
 });
 

@@ -5,6 +5,7 @@ import { test } from 'node:test';
 import { must } from '../../../../../src/core/primitives/assert.ts';
 import type { SiteName } from '../../../../../src/core/primitives/identifiers.ts';
 import { seededRandom } from '../../../../../src/core/primitives/seeded-random.ts';
+import { STEPPED_DOWN_CLOSED } from '../../../../../src/core/primitives/stored-details.ts';
 import type { Command } from '../../../../../src/core/state/command.ts';
 import { brokerSetWarnings } from '../../../../../src/http/endpoints/plan-warnings.ts';
 import { registration } from '../../../state/broker-set-fixture.ts';
@@ -24,7 +25,7 @@ function propose(world: BrokerTier, said: Command): void {
   assert.ok(reply.ok, JSON.stringify(reply));
 }
 
-function upgraded(sites: readonly SiteName[] = [IDC_A, IDC_A, IDC_B], seed = 1): BrokerTier {
+function running(sites: readonly SiteName[] = [IDC_A, IDC_A, IDC_B], seed = 1): BrokerTier {
   return new BrokerTier(sites, seed).begin();
 }
 
@@ -37,7 +38,7 @@ function outcomeOf(world: BrokerTier): string | undefined {
 const rowOf = (world: BrokerTier) => must([...world.state.reportRows.values()][0], 'the set takes part');
 
 test('an evacuation elects the broker that its preview names, and a return brings the set back', () => {
-  const world = upgraded();
+  const world = running();
   const plan = world.tier.ask(world.leader, {
     type: 'drillPlan',
     kind: 'evacuation',
@@ -55,8 +56,9 @@ test('an evacuation elects the broker that its preview names, and a return bring
   assert.deepEqual([world.set.master, world.set.syncStateSet], [3, [1, 2, 3]]);
   const record = world.state.brokerSetHistory.at(-1);
   const [move] = rowOf(world).moves;
-  // These brokers never register, so nobody knows their release.
-  assert.deepEqual([record?.reason, record?.id, rowOf(world).lostBytes], ['drill', move?.recordId, null]);
+  // These brokers never register, so nobody knows their release. Only the master's closure rules a loss out.
+  assert.ok(record?.steps.some(({ step }) => step === STEPPED_DOWN_CLOSED));
+  assert.deepEqual([record?.reason, record?.id, rowOf(world).lostBytes], ['drill', move?.recordId, 0n]);
   assert.ok(move?.heldMs != null && move.heldMs > 0 && move.heldMs <= 1_200, `${move?.heldMs} ms`);
   propose(world, drillBegin({ drillId: 'back', kind: 'return', healthyMs: 1_000 }));
   assert.equal(outcomeOf(world), 'completed');
@@ -65,7 +67,7 @@ test('an evacuation elects the broker that its preview names, and a return bring
 });
 
 test('an id that was given out and never used keeps no set from returning', () => {
-  const world = upgraded();
+  const world = running();
   const { cluster, name } = world.set;
   // The second id takes the address away from the first. Its broker never starts, and is cleaned away.
   const asked = { type: 'brokerSet.applyId', cluster, name, address: '10.1.0.9:10911', site: IDC_A } as const;
@@ -77,7 +79,7 @@ test('an id that was given out and never used keeps no set from returning', () =
 });
 
 test('the alert about a known fault holds no rotation back', () => {
-  const world = upgraded();
+  const world = running();
   const { cluster, name } = world.set;
   propose(
     world,
@@ -122,11 +124,11 @@ test('a tier below the feature level leaves its sets alone', () => {
 });
 
 test('a set without a broker elsewhere is named at once, and one whose slave is out of sync is not moved', () => {
-  const alone = upgraded([IDC_A, IDC_A]);
+  const alone = running([IDC_A, IDC_A]);
   propose(alone, drillBegin());
   assert.equal(outcomeOf(alone), 'incomplete');
   assert.match(rowOf(alone).moves[0]?.detail ?? '', /has no slave in an IDC that its master could go to/);
-  const world = upgraded();
+  const world = running();
   world.kill(3);
   propose(world, drillBegin());
   assert.equal(outcomeOf(world), 'incomplete');
@@ -139,7 +141,7 @@ test('a set without a broker elsewhere is named at once, and one whose slave is 
 
 /** A set of two, whose new master takes no writes until the old one follows it. */
 function pair(): BrokerTier {
-  const world = upgraded([IDC_A, IDC_B]);
+  const world = running([IDC_A, IDC_B]);
   propose(world, { type: 'brokerSet.noteWrites', name: world.set.name, minInSyncReplicas: 2 });
   for (const broker of world.brokers) broker.minInSyncReplicas = 2;
   return world;
@@ -157,7 +159,7 @@ test('the plan says what each kind of send meets, and names the sets that an ope
     return brokerSetWarnings(world.state, plan.value.rows).join('\n');
   };
   assert.match(warningsOf(pair()), /open transaction .* 60 s.*broker-a/);
-  const ofThree = warningsOf(upgraded());
+  const ofThree = warningsOf(running());
   assert.doesNotMatch(ofThree, /open transaction/);
   assert.match(ofThree, /ordered sends are not retried and fail, and one-way sends vanish.*broker-a/);
 });
@@ -189,7 +191,7 @@ test('an abort ends the move of a set whose brokers all die during it', () => {
 });
 
 test('the command in the alert ends a rotation whose return waits for a dead broker', () => {
-  const world = upgraded();
+  const world = running();
   propose(world, command('rotation.begin'));
   world.until(() => world.state.reports.at(-1)?.steps[1]?.state === 'running', 'the hold');
   world.kill(1);
@@ -206,7 +208,7 @@ test('the command in the alert ends a rotation whose return waits for a dead bro
 });
 
 test('a broker that dies pauses a rotation', () => {
-  const world = upgraded();
+  const world = running();
   world.kill(2);
   world.run(1_000);
   propose(world, command('rotation.begin'));
@@ -220,7 +222,7 @@ test('a broker that dies pauses a rotation', () => {
 test(`in ${LIVES} rotations under dying leaders and brokers nothing is lost, and the master is back`, () => {
   let elections = 0;
   for (let seed = 1; seed <= LIVES; seed += 1) {
-    const world = upgraded([IDC_A, IDC_A, IDC_B], seed);
+    const world = running([IDC_A, IDC_A, IDC_B], seed);
     const random = seededRandom(seed);
     propose(world, command('rotation.begin', { terms: terms({ idcs: [IDC_B, IDC_A] }) }));
     for (let faults = 0; faults < 3; faults += 1) {
