@@ -4,6 +4,7 @@ import type { DrillReport, ReportGroup, ReportStep, ReportSummary } from '../con
 import type { RotationPlanAnswer } from '../contract/rotations.ts';
 import { counted, durationText } from '../core/primitives/figure-text.ts';
 import { sizeText } from '../core/primitives/size-text.ts';
+import { whyMoveIsUnmeasured } from '../core/primitives/stored-details.ts';
 
 type Tone = 'good' | 'warning' | 'bad' | 'quiet';
 export type Cell = { readonly text: string; readonly tone: Tone | null };
@@ -137,8 +138,8 @@ function figuresOf({ totals, groups, endedWallMs }: DrillReport): ReportContent[
       return [
         {
           label,
-          value: cell(`at least ${knownDuration(seenMs)}`),
-          note: 'not every change of master was measured',
+          value: cell('not measured', 'warning'),
+          note: `one gap or more is unknown, and may be far above the ${knownDuration(seenMs)} of the measured moves`,
         },
       ];
     if (longestMs === null)
@@ -269,6 +270,26 @@ function fixedWaitNotes(groups: readonly ReportGroup[]): string[] {
   });
 }
 
+const UNMEASURED_MOVES_NAMED = 5;
+
+function unmeasuredNotes(groups: readonly ReportGroup[]): string[] {
+  const notes = groups.flatMap((group) =>
+    group.moves.flatMap(({ step, state, detail, heldMs }) => {
+      const isUntimed = state === 'moved' && heldMs === null;
+      const why =
+        whyMoveIsUnmeasured(detail) ??
+        (isUntimed ? 'it had no probe writes, and no leader timed it from start to end' : null);
+      return why === null
+        ? []
+        : `The move of ${groupName(group)} in step ${step + 1} was not measured, because ${why}.`;
+    }),
+  );
+  const further = notes.length - UNMEASURED_MOVES_NAMED;
+  return further > 0
+    ? [...notes.slice(0, UNMEASURED_MOVES_NAMED), `The same holds for ${counted(further, 'more move')}.`]
+    : notes;
+}
+
 function groupsTable({ groups, idcs, leftOff }: DrillReport): ReportTable {
   const gapCells = groups.map((group) => group.gaps.map((gap) => gapCell(group, gap)));
   const has = (isIt: (group: ReportGroup, gap: Gap) => boolean): boolean =>
@@ -278,6 +299,7 @@ function groupsTable({ groups, idcs, leftOff }: DrillReport): ReportTable {
     has((_, gap) => isInferred(gap)) &&
       "(t) Probe writes from that IDC did not measure every move. The servers' own figures, or another IDC's probes, stand in.",
     has(isSurprise) && '(!) More than twice the prediction.',
+    ...unmeasuredNotes(groups),
     ...fixedWaitNotes(groups),
     groups.some(({ kind }) => kind === 'rocketmq') &&
       'One-way sends to a RocketMQ set vanish during its gap. They are never acknowledged, so they do not count as lost.',

@@ -26,8 +26,12 @@ export type Measurement = Message<typeof measurementSchema>;
 const probeResultSchema = z.object({
   /** Identifies the group or broker set that was probed: the `movableKey` of its row in the drill. */
   row: z.string(),
-  /** The measurement is null if the node is not allowed to write to the group, or could not write to it before the move. */
+  /** The measurement is null if the node does not probe the group, or for one of the two reasons below. */
   measurement: measurementSchema.nullable(),
+  /** Why the node's probes failed before any was acknowledged. Leaders up to 0.4.0 ignore this field and the next. */
+  error: z.string().optional(),
+  /** The node has not probed throughout this move, so it may have missed the gap. */
+  wasInterrupted: z.literal(true).optional(),
 });
 export type MoveProbeResult = Message<typeof probeResultSchema>;
 

@@ -45,3 +45,14 @@ export function repositionedGroup(detail: string, cluster: string): string | nul
   const [, named, consumerGroup = null] = /^([^/]+)\/(\S+?):?(?:\s|$)/.exec(detail) ?? [];
   return named === cluster ? consumerGroup : null;
 }
+
+const NOT_MEASURED = '; not measured, because ';
+/** A stored `detail` is cut off at its end. The first part is shortened instead, so that the reason remains. */
+const ARRIVAL_CHARACTERS = 300;
+
+/** The `detail` of a drill's move that probe writes have failed to measure. The words between its parts never change. */
+export const unmeasuredMoveDetail = (detail: string, reason: string): string =>
+  `${detail.slice(0, ARRIVAL_CHARACTERS)}${NOT_MEASURED}${reason}`;
+
+/** The reason in an {@link unmeasuredMoveDetail}, or null for any other `detail`. */
+export const whyMoveIsUnmeasured = (detail: string): string | null => detail.split(NOT_MEASURED)[1] ?? null;

@@ -4,32 +4,36 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ProbeConnector, ProbeWriter } from '../../brokers/probe-attempt.ts';
-import type { Measurement } from '../../core/leader/move-probes.ts';
+import type { MoveProbeResult } from '../../core/leader/move-probes.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 
 /**
- * The meter gives up after this many failures without any success, because such failures are not caused by the move.
- * For example, the node may lack the right to send.
+ * A move waits this long for a first acknowledgement. The meter then reports its error, and probes at a lower rate,
+ * because the node may simply lack the right to send.
  */
-const FIRST_ATTEMPTS = 3;
+const FIRST_ATTEMPTS_MS = 1_000;
+const REFUSED_PAUSE_FACTOR = 5;
 
 export class GapMeter {
   readonly #connect: ProbeConnector;
   readonly #everyMs: number;
   readonly #nowMs: () => number;
+  readonly #startedMs: number;
   #epoch: number | null = null;
   #acknowledged: { readonly firstEpoch: number; readonly lastEpoch: number; readonly atMs: number } | null =
     null;
   #longestMs = 0;
-  #failures = 0;
   #error: string | null = null;
+  /** The last error before the first acknowledgement. */
+  #errorBefore: string | null = null;
   #isStopped = false;
 
   constructor(connect: ProbeConnector, everyMs: number, nowMs: () => number) {
     this.#connect = connect;
     this.#everyMs = everyMs;
     this.#nowMs = nowMs;
+    this.#startedMs = nowMs();
   }
 
   /**
@@ -43,9 +47,7 @@ export class GapMeter {
       const written = await this.#connect((write) => this.#writeUntilFailure(write, epoch));
       if (written.ok || !this.#follows(epoch)) return;
       this.#error = written.refusal.message.slice(0, LIMITS.textCharacters);
-      this.#failures += 1;
-      if (this.#acknowledged === null && this.#failures >= FIRST_ATTEMPTS) this.stop();
-      await sleep(this.#everyMs);
+      await sleep(this.#everyMs * (this.#lastingError() === null ? 1 : REFUSED_PAUSE_FACTOR));
     }
   }
 
@@ -53,19 +55,23 @@ export class GapMeter {
     this.#isStopped = true;
   }
 
-  /** Returns the measurement so far, or null if the group cannot be measured. */
-  read(): Measurement | 'starting' | null {
-    if (this.#isStopped) return null;
+  /** Returns the result so far. */
+  read(): Omit<MoveProbeResult, 'row'> | 'starting' {
+    if (this.#isStopped) return { measurement: null };
+    const error = this.#lastingError();
+    if (error !== null) return { measurement: null, error };
     if (this.#acknowledged === null) return 'starting';
     const { firstEpoch, lastEpoch, atMs } = this.#acknowledged;
     const openMs = Math.ceil(this.#nowMs() - atMs);
-    return {
-      firstEpoch,
-      lastEpoch,
-      openMs,
-      longestMs: Math.max(this.#longestMs, openMs),
-      error: this.#error,
-    };
+    const longestMs = Math.max(this.#longestMs, openMs);
+    const measurement = { firstEpoch, lastEpoch, openMs, longestMs, error: this.#error };
+    return { measurement, ...(this.#errorBefore !== null && { error: this.#errorBefore }) };
+  }
+
+  /** Why no probe has been acknowledged yet, once the first attempts are over. */
+  #lastingError(): string | null {
+    const isLasting = this.#acknowledged === null && this.#nowMs() - this.#startedMs >= FIRST_ATTEMPTS_MS;
+    return isLasting ? this.#error : null;
   }
 
   #follows(epoch: number): boolean {
@@ -87,7 +93,8 @@ export class GapMeter {
   #noteAcknowledgement(epoch: number): void {
     const atMs = this.#nowMs();
     const before = this.#acknowledged;
-    if (before !== null) this.#longestMs = Math.max(this.#longestMs, Math.ceil(atMs - before.atMs));
+    if (before === null) this.#errorBefore = this.#error;
+    else this.#longestMs = Math.max(this.#longestMs, Math.ceil(atMs - before.atMs));
     this.#acknowledged = { firstEpoch: before?.firstEpoch ?? epoch, lastEpoch: epoch, atMs };
     this.#error = null;
   }

@@ -29,8 +29,10 @@ export class MoveProbes {
     const allowed = await this.#allowedHolders(drillId);
     if (allowed === null) return [];
     return targets.flatMap((target) => {
-      const measurement = allowed.has(targetKey(target.holder)) ? this.#meterOf(target).read() : null;
-      return measurement === 'starting' ? [] : { row: target.row, measurement };
+      const result = allowed.has(targetKey(target.holder))
+        ? this.#meterOf(target).read()
+        : { measurement: null };
+      return result === 'starting' ? [] : { row: target.row, ...result };
     });
   }
 

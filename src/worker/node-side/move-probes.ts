@@ -59,15 +59,11 @@ function targetsOf(state: MetadataState, parallel: number): MoveTarget[] {
     .map((move) => targetOf(state, move, parallel));
 }
 
-const unmeasured = (targets: readonly MoveTarget[]): MoveProbeResult[] =>
-  targets.map(({ row }) => ({ row, measurement: null }));
-
 export class MoveProbeReporter {
   readonly #side: Pick<NodeSide, 'nodeApi' | 'clock'>;
   readonly #worker: WorkerThread;
   readonly #unsubscribe: () => void;
-  /** The last time at which this node could not measure. It may have missed a gap of any drill that began earlier. */
-  #blindWallMs: number;
+  readonly #startedWallMs: number;
   #reported = { epochs: '', atMs: Number.NEGATIVE_INFINITY };
   #isRunning = false;
   #isClosed = false;
@@ -75,7 +71,7 @@ export class MoveProbeReporter {
   constructor(side: Pick<NodeSide, 'nodeApi' | 'clock'>, worker: WorkerThread) {
     this.#side = side;
     this.#worker = worker;
-    this.#blindWallMs = side.clock.now().wallMs;
+    this.#startedWallMs = side.clock.now().wallMs;
     this.#unsubscribe = side.nodeApi.onApplied(() => {
       if (!this.#isRunning && this.#probedDrill() !== null) void this.#run();
     });
@@ -106,14 +102,24 @@ export class MoveProbeReporter {
     const probe = (targets: readonly MoveTarget[]) =>
       this.#worker.call(async (worker) => accepted(await worker.probeMoves(id, targets)));
     let currentMs = clock.now().monotonicMs;
+    // A node that starts during a drill knows only once it has caught up which moves it has missed in part.
+    let isCatchingUp = startedWallMs <= this.#startedWallMs;
+    // The rows that were moving while this node could not probe. Later rows of the drill are measured as usual.
+    const interrupted = new Set<string>();
     while (this.#probedDrill()?.id === id) {
-      const now = clock.now();
-      if (nodeApi.isCurrent()) currentMs = now.monotonicMs;
+      const { monotonicMs } = clock.now();
       const targets = targetsOf(nodeApi.state(), parallel);
-      const measures = startedWallMs > this.#blindWallMs;
-      const results = await probe(measures ? targets : []);
-      if (!results.ok || now.monotonicMs - currentMs > STALE_LIMIT_MS) this.#blindWallMs = now.wallMs;
-      this.#report(id, measures && results.ok ? results.value : unmeasured(targets));
+      const isBlind = isCatchingUp || monotonicMs - currentMs > STALE_LIMIT_MS;
+      if (nodeApi.isCurrent()) {
+        currentMs = monotonicMs;
+        isCatchingUp = false;
+      }
+      const probed = await probe(isBlind ? [] : targets.filter(({ row }) => !interrupted.has(row)));
+      if (isBlind || !probed.ok) for (const { row } of targets) interrupted.add(row);
+      const missed = targets
+        .filter(({ row }) => interrupted.has(row))
+        .map(({ row }): MoveProbeResult => ({ row, measurement: null, wasInterrupted: true }));
+      this.#report(id, [...(probed.ok ? probed.value : []), ...missed]);
       await sleep(POLL_EVERY_MS, undefined, { ref: false });
     }
     await probe([]);

@@ -38,29 +38,39 @@ test('the gap runs from one acknowledgement to the next, and does not wait for t
   await answerAt(100, ACKNOWLEDGED);
   for (const atMs of [300, 500, 700, 900]) await answerAt(atMs, CLOSED);
   assert.deepEqual(meter.read(), {
-    firstEpoch: 1,
-    lastEpoch: 1,
-    longestMs: 800,
-    openMs: 800,
-    error: 'closed',
+    measurement: {
+      firstEpoch: 1,
+      lastEpoch: 1,
+      longestMs: 800,
+      openMs: 800,
+      error: 'closed',
+    },
   });
   const atOldMaster = await nextProbe();
   void meter.follow(2);
   await answerAt(2_100, ACKNOWLEDGED);
   atOldMaster(ACKNOWLEDGED);
   await ended;
-  assert.deepEqual(meter.read(), { firstEpoch: 1, lastEpoch: 2, longestMs: 2_000, openMs: 0, error: null });
+  assert.deepEqual(meter.read(), {
+    measurement: { firstEpoch: 1, lastEpoch: 2, longestMs: 2_000, openMs: 0, error: null },
+  });
 });
 
-test('a master that refuses from the start, or that may not be written to, is not measured', async (t) => {
-  const dryRun: Answer = accepted('dryRun');
-  for (const answers of [
-    [CLOSED, CLOSED, CLOSED],
-    [ACKNOWLEDGED, dryRun],
-  ]) {
-    const { meter, ended, answerAt } = started(t);
-    for (const answer of answers) await answerAt(0, answer);
-    assert.equal(meter.read(), null);
-    await ended;
-  }
+test('a master that refuses from the start is reported with its error, and measured once it takes writes', async (t) => {
+  const { meter, answerAt } = started(t);
+  for (const atMs of [0, 100, 200, 300]) await answerAt(atMs, CLOSED);
+  assert.equal(meter.read(), 'starting');
+  await answerAt(1_000, CLOSED);
+  assert.deepEqual(meter.read(), { measurement: null, error: 'closed' });
+  await answerAt(1_500, ACKNOWLEDGED);
+  const measurement = { firstEpoch: 1, lastEpoch: 1, longestMs: 0, openMs: 0, error: null };
+  assert.deepEqual(meter.read(), { measurement, error: 'closed' });
+});
+
+test('a master that may not be written to is not measured', async (t) => {
+  const { meter, ended, answerAt } = started(t);
+  await answerAt(0, ACKNOWLEDGED);
+  await answerAt(0, accepted('dryRun'));
+  assert.deepEqual(meter.read(), { measurement: null });
+  await ended;
 });

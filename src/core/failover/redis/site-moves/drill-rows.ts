@@ -6,6 +6,7 @@ import type { Context } from '../../../leader/context.ts';
 import type { PlannedMove } from '../../../leader/group-run.ts';
 import type { Instant } from '../../../primitives/instant.ts';
 import { LIMITS } from '../../../primitives/limits.ts';
+import { unmeasuredMoveDetail } from '../../../primitives/stored-details.ts';
 import {
   type Drill,
   type DrillMove,
@@ -139,13 +140,20 @@ export class DrillRows {
     // A new leader has no reports yet.
     if (this.awaitsProbes(move, now)) return;
     const gaps = this.#probes.gapsOf(move, epoch, now);
-    const refusal = gaps.length > 0 ? this.#probes.whyNotWritable(move, epoch, now) : arrival.refusal;
+    const refusal =
+      this.#probes.whyNotWritable(move, epoch, now) ?? (gaps.length > 0 ? null : arrival.refusal);
+    // The time for which the move held writes says nothing about an outage that began before it.
+    if (gaps.length === 0 && this.#probes.hasFailedProbes(move, now)) this.of(move).heldMs = null;
     if (refusal === null) {
-      this.note(drill, move, { state: 'moved', to, detail, gaps }, now);
+      const missed = this.#probes.whyNotMeasured(move, now);
+      const whole = missed === null ? detail : unmeasuredMoveDetail(detail, missed);
+      this.note(drill, move, { state: 'moved', to, detail: whole, gaps }, now);
       return;
     }
     const why = `the master has moved, but ${refusal}`;
     const waitedMs = now.monotonicMs - (this.of(move).arrivedMs ?? now.monotonicMs);
+    // Without probes or a hold that is still being timed, the length of this outage is unknown.
+    if (gaps.length === 0 && this.of(move).heldSinceMs === null) this.of(move).heldMs = null;
     if (waitedMs <= (drill.abort === null ? writableWithinMs : WRITABLE_AFTER_ABORT_MS))
       this.tell(drill, move, why, now);
     else this.note(drill, move, { state: 'failed', to, detail: why, gaps }, now);

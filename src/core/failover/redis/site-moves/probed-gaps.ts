@@ -3,7 +3,12 @@
  * of those writes, and derives for how long each move interrupted the writes from each IDC (the gap).
  */
 import type { Context } from '../../../leader/context.ts';
-import { areMovesProbed, type Measurement, type MoveProbesReport } from '../../../leader/move-probes.ts';
+import {
+  areMovesProbed,
+  type Measurement,
+  type MoveProbeResult,
+  type MoveProbesReport,
+} from '../../../leader/move-probes.ts';
 import { durationText } from '../../../primitives/figure-text.ts';
 import type { NodeName, SiteName } from '../../../primitives/identifiers.ts';
 import type { Instant } from '../../../primitives/instant.ts';
@@ -19,7 +24,7 @@ type NodeReport = {
   readonly drillId: string;
   readonly idc: SiteName;
   readonly heardMs: number;
-  readonly rows: ReadonlyMap<string, Measurement | null>;
+  readonly rows: ReadonlyMap<string, MoveProbeResult>;
 };
 
 type IdcMeasurement = Measurement & { readonly idc: SiteName };
@@ -29,6 +34,13 @@ const isOpenGap = ({ lastEpoch, error, openMs }: Measurement, epoch: number): bo
 
 const stallText = ({ idc, openMs, error }: IdcMeasurement): string =>
   `has acknowledged no probe write from ${idc} for ${durationText(openMs)}${error === null ? '' : `: ${error}`}`;
+
+function missText(result: MoveProbeResult | undefined): string | null {
+  if (result === undefined) return 'gave no result in time';
+  if (result.error !== undefined) return `failed (${result.error.replace(/\.$/, '')})`;
+  if (result.wasInterrupted) return 'were interrupted';
+  return result.measurement === null ? null : 'began too late';
+}
 
 export class ProbedGaps {
   readonly #context: Context;
@@ -46,19 +58,28 @@ export class ProbedGaps {
   heard({ node, drillId, results }: MoveProbesReport, now: Instant): void {
     const member = this.#context.state().members.get(node);
     if (member === undefined) return;
-    const rows = new Map(results.map(({ row, measurement }) => [row, measurement]));
+    const rows = new Map(results.map((result) => [result.row, result]));
     this.#reports.set(node, { drillId, idc: member.site, heardMs: now.monotonicMs, rows });
   }
 
   /** Whether a running node in an IDC has not yet reported on this move. */
   isReportMissing(move: DrillMove, now: Instant): boolean {
-    const context = this.#context;
-    const state = context.state();
-    if (context.options.probesMoves !== true || !areMovesProbed(state)) return false;
-    return [...state.members.values()]
-      .filter(({ site }) => state.sites.get(site)?.kind === 'idc')
-      .filter(({ name }) => name === context.options.self || context.hears(name, now))
-      .some(({ name }) => this.#freshReport(name, now)?.rows.has(movableKey(move)) !== true);
+    return this.#probingNodes(now).some(({ name }) => this.#resultOf(name, move, now) === undefined);
+  }
+
+  /** Whether some node's probes failed before the move, so that the group may have taken no writes even then. */
+  hasFailedProbes(move: DrillMove, now: Instant): boolean {
+    return this.#probingNodes(now).some(({ name }) => this.#resultOf(name, move, now)?.error !== undefined);
+  }
+
+  /** Says why an IDC that should have measured the move has not. Null if all have, or if the group gets no probes. */
+  whyNotMeasured(move: DrillMove, now: Instant): string | null {
+    const measured = new Set(this.#wholeMeasurements(move, now).map(({ idc }) => idc));
+    const reasons = this.#probingNodes(now).flatMap(({ name, site }) => {
+      const reason = measured.has(site) ? null : missText(this.#resultOf(name, move, now));
+      return reason === null ? [] : `the probe writes from ${site} ${reason}`;
+    });
+    return reasons.join('; ') || null;
   }
 
   /**
@@ -66,7 +87,7 @@ export class ProbedGaps {
    * master's epoch.
    */
   gapsOf(move: DrillMove, epoch: number, now: Instant): ProbedGap[] {
-    const measurements = this.#measurements(move, now);
+    const measurements = this.#wholeMeasurements(move, now);
     const idcs = [...new Set(measurements.map(({ idc }) => idc))].sort();
     return idcs.map((idc) => {
       const ofIdc = measurements.filter((one) => one.idc === idc);
@@ -96,18 +117,31 @@ export class ProbedGaps {
     return stalled === undefined ? null : stallText(stalled);
   }
 
-  #freshReport(node: NodeName, now: Instant): NodeReport | null {
+  /** The running nodes in the IDCs. The list is empty if the tier does not probe its moves. */
+  #probingNodes(now: Instant): { readonly name: NodeName; readonly site: SiteName }[] {
+    const context = this.#context;
+    const state = context.state();
+    if (context.options.probesMoves !== true || !areMovesProbed(state)) return [];
+    return [...state.members.values()]
+      .filter(({ site }) => state.sites.get(site)?.kind === 'idc')
+      .filter(({ name }) => name === context.options.self || context.hears(name, now));
+  }
+
+  #resultOf(node: NodeName, move: DrillMove, now: Instant): MoveProbeResult | undefined {
     const report = this.#reports.get(node);
-    if (report === undefined || report.drillId !== runningDrill(this.#context.state())?.id) return null;
-    return now.monotonicMs - report.heardMs < FRESH_MS ? report : null;
+    if (report === undefined || report.drillId !== runningDrill(this.#context.state())?.id) return undefined;
+    return now.monotonicMs - report.heardMs < FRESH_MS ? report.rows.get(movableKey(move)) : undefined;
   }
 
   #measurements(move: DrillMove, now: Instant): IdcMeasurement[] {
     return [...this.#reports].flatMap(([node, { idc }]) => {
-      const measurement = this.#freshReport(node, now)?.rows.get(movableKey(move)) ?? null;
-      // If a node's first probe write already reached the new master, the node began too late to measure the
-      // interruption.
-      return measurement === null || measurement.firstEpoch > move.epoch ? [] : { ...measurement, idc };
+      const measurement = this.#resultOf(node, move, now)?.measurement ?? null;
+      return measurement === null ? [] : { ...measurement, idc };
     });
+  }
+
+  /** If a node's first acknowledgement came from the new master, the node began too late to measure the gap. */
+  #wholeMeasurements(move: DrillMove, now: Instant): IdcMeasurement[] {
+    return this.#measurements(move, now).filter(({ firstEpoch }) => firstEpoch <= move.epoch);
   }
 }

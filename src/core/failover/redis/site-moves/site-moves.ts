@@ -6,6 +6,8 @@
  * the drill pauses and begins no further groups.
  */
 
+import { isOutage } from '../../../alerts/outages.ts';
+import { aboutGroup } from '../../../alerts/subject.ts';
 import type { Context } from '../../../leader/context.ts';
 import type { Requester } from '../../../leader/effects.ts';
 import type { PlannedElections } from '../../../leader/planned-elections.ts';
@@ -24,6 +26,7 @@ import { formerMasterOf, movableSet, runningDrill } from '../../../state/site-mo
 import { type Drill, type DrillMove, movableKey } from '../../../state/site-moves/drill-state.ts';
 import { checkDrillBegin, groupsOfDrill, setsOfDrill } from '../../../state/site-moves/drills.ts';
 import type { BrokerGroup } from '../../../state/state.ts';
+import { outageOf } from '../detection/outage.ts';
 import { progressText } from '../move-readiness.ts';
 import { abortedMoveOf, abortMove, type MoveTarget, openMove, planMove } from '../planned-move.ts';
 import { beginErrorWatch, errorsSinceMove, isOnTrial } from '../program-errors.ts';
@@ -400,11 +403,14 @@ export class DrillDriver {
     else if (mayWait && errors === null && isOnTrial(group, run, now))
       this.#rows.tell(drill, move, `${detail}; its programs are watched for errors`, now);
     else {
+      const outage =
+        this.#context.alerts.about(aboutGroup(group.key)).find(isOutage)?.message ??
+        outageOf(this.#context, group, now);
       const arrival = {
         to: group.master,
         epoch: group.epoch,
         detail,
-        refusal: null,
+        refusal: outage === null ? null : `takes no writes. ${outage}`,
         writableWithinMs: WRITABLE_WITHIN_MS,
       };
       this.#rows.finish(drill, move, arrival, now);

@@ -14,7 +14,7 @@ import { IDC_A, IDC_B, registration } from '../../../state/broker-set-fixture.ts
 import { drillBegin } from '../../../state/ledger.ts';
 import { command, terms } from '../../../state/rotations/rotation-fixture.ts';
 import { adoptedGroup, type GroupTier, KEY, NODES } from '../adopted-group.ts';
-import { B1, M } from '../fake-servers.ts';
+import { A2, B1, M } from '../fake-servers.ts';
 
 const REFUSED = { lastEpoch: 1, error: 'NOREPLICAS', openMs: 6_000, longestMs: 6_000 };
 
@@ -42,7 +42,8 @@ function moving(begin: Command = drillBegin()): GroupTier {
   return tier;
 }
 
-type Probed = Partial<Measurement> | null;
+/** A text is the error of probes that were never acknowledged. */
+type Probed = Partial<Measurement> | string | null;
 
 /** The nodes of both IDCs report these measurements twice a second. */
 function report(tier: GroupTier, forMs: number, inA: Probed, inB: Probed = inA): void {
@@ -50,7 +51,11 @@ function report(tier: GroupTier, forMs: number, inA: Probed, inB: Probed = inA):
   const acknowledged = { firstEpoch: 1, lastEpoch: 2, longestMs: 50, openMs: 0, error: null };
   for (let passedMs = 0; passedMs < forMs; passedMs += 500) {
     for (const [node, probed] of Object.entries({ 'pollux-a': inA, 'pollux-b': inB })) {
-      const results = [{ row: KEY, measurement: probed && { ...acknowledged, ...probed } }];
+      const results = [
+        typeof probed === 'string'
+          ? { row: KEY, measurement: null, error: probed }
+          : { row: KEY, measurement: probed && { ...acknowledged, ...probed } },
+      ];
       tier.tier.ask(nodeName(node), { type: 'moveProbes', node: nodeName(node), drillId, results });
     }
     tier.tier.run(500);
@@ -88,6 +93,34 @@ test('without probes from before the move, the gap is the time for which writes 
       [IDC_A, IDC_B].map((idc) => ({ idc, longestMs, source: 'tier' })),
     );
   }
+});
+
+test('a move whose probes all fail has no gap, and its report says why', () => {
+  const tier = moving();
+  report(tier, 8_000, 'NOPERM');
+  const content = reportContent(reportOf(tier));
+  assert.equal(content.figures[1]?.value.text, 'not measured');
+  assert.match(
+    JSON.stringify(content),
+    /in step 1 was not measured, because the probe writes from idc-a failed \(NOPERM\)/,
+  );
+});
+
+test('without probes, a move fails if the servers show that the new master takes no writes', () => {
+  const tier = moving();
+  tier.until(() => tier.group.master === B1 && tier.group.phase.kind === 'active', 'the new master');
+  for (const id of [M, A2, B1]) tier.servers.kill(id);
+  report(tier, 65_000, null);
+  assert.equal(moveOf(tier).state, 'failed');
+  assert.equal(reportOf(tier).totals.longestGapMs, null);
+});
+
+test('the gap of a measured move does not stand in for that of an unmeasured one', () => {
+  const tier = moving();
+  report(tier, 8_000, { longestMs: 1_300 });
+  const measured = reportOf(tier);
+  const { figures } = reportContent({ ...measured, totals: { ...measured.totals, longestGapMs: null } });
+  assert.equal(figures[1]?.value.text, 'not measured');
 });
 
 test('a new leader waits for the reports, and records the whole gap', () => {
