@@ -11,6 +11,8 @@ export class Attempt {
   tookMs = 0;
   /** The master has answered this probe's reads, and has not yet answered its write. */
   isWriteHeld = false;
+  /** A RocketMQ master has accepted this probe's connection, and has not yet answered its message. */
+  isSendUnanswered = false;
   /** The round no longer waits for this probe. */
   isOver = false;
   readonly #clock: ClockPort;

@@ -30,6 +30,8 @@ export type CutOptions = {
   readonly oneWay?: boolean;
   /** Only connections to these ports, in either direction of the packets. */
   readonly port?: number | readonly number[];
+  /** Only the first packet of each connection, so that open connections go on. */
+  readonly onlyNew?: boolean;
   /** This share of the packets, by chance, instead of all. */
   readonly lossPercent?: number;
 };
@@ -246,13 +248,13 @@ export async function createSites(): Promise<Sites> {
     known: (name) => plugged(name).host,
     addressesAt: (site) =>
       [...hosts.values()].filter(({ host }) => host.site === site).map(({ address }) => address),
-    cut: async (from, to, { oneWay = false, port, lossPercent } = {}) => {
+    cut: async (from, to, { oneWay = false, onlyNew = false, port, lossPercent } = {}) => {
       lastCut += 1;
       const table = `inet cut${lastCut}`;
       const ports = port === undefined ? null : `{ ${[port].flat().join(', ')} }`;
       const chance = lossPercent === undefined ? '' : `numgen random mod 100 < ${lossPercent} `;
       const rules = (one: End, other: End): string[] => {
-        const way = `ip saddr ${addressesOf(one)} ip daddr ${addressesOf(other)}`;
+        const way = `ip saddr ${addressesOf(one)} ip daddr ${addressesOf(other)}${onlyNew ? ' tcp flags & (syn | ack) == syn' : ''}`;
         if (ports === null) return [`${way} ${chance}drop`];
         return [`${way} tcp dport ${ports} ${chance}drop`, `${way} tcp sport ${ports} ${chance}drop`];
       };

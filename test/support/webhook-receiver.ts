@@ -1,4 +1,4 @@
-/** A webhook on loopback that keeps the calls it gets, and checks their signatures as a receiver would. */
+/** A webhook that keeps the calls it gets, and checks their signatures as a receiver would. */
 import { createHmac } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type IncomingHttpHeaders, type RequestListener } from 'node:http';
@@ -27,7 +27,7 @@ export function isSigned({ id, body, headers }: ReceivedCall, secret: string): b
 }
 
 /** `answer.status` is what the next calls get; null leaves them unanswered. */
-export async function startReceiver(tls?: ServerOptions) {
+export async function startReceiver(tls?: ServerOptions, address = '127.0.0.1') {
   const calls: ReceivedCall[] = [];
   const answer: { status: number | null; location?: string } = { status: 204 };
   const listener: RequestListener = async (request, response) => {
@@ -41,9 +41,9 @@ export async function startReceiver(tls?: ServerOptions) {
     });
     if (answer.status !== null) response.writeHead(answer.status, { location: answer.location ?? '' }).end();
   };
-  const server = (tls ? createTlsServer(tls, listener) : createServer(listener)).listen(0, '127.0.0.1');
+  const server = (tls ? createTlsServer(tls, listener) : createServer(listener)).listen(0, address);
   await once(server, 'listening');
-  const host = `127.0.0.1:${(server.address() as AddressInfo).port}`;
+  const host = `${address}:${(server.address() as AddressInfo).port}`;
   return {
     calls,
     answer,

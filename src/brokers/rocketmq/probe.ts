@@ -38,7 +38,9 @@ export function sendProbe(master: AdminConnection, topic: string, wallMs: number
  * which in RocketMQ 5.5.0 keeps the slaves from copying any offsets.
  */
 async function sendAndRead(master: AdminConnection, topic: string, wallMs: number, attempt: Attempt) {
+  attempt.isSendUnanswered = true;
   const index = await sendProbe(master, topic, wallMs);
+  attempt.isSendUnanswered = false;
   if (!index.ok) return index;
   const queue = { topic, queueId: 0 };
   // Wait until the broker has added the message to its consume queue, because consumers see it only then.

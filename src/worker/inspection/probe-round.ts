@@ -7,18 +7,27 @@ import { accepted, type Result, refused } from '../../core/primitives/refusal.ts
 import type { Holder } from '../../core/state/topic-view.ts';
 import { INSPECTION_LIMITS } from '../../core/topics/inspection/limits.ts';
 import { type Probe, targetKey } from '../../core/topics/inspection/probes.ts';
-import { HOLDS_WRITES } from '../../core/topics/inspection/refused-writes.ts';
+import { HOLDS_WRITES, NO_SEND_OK } from '../../core/topics/inspection/refused-writes.ts';
 import type { JobPorts } from '../job-ports.ts';
 import type { JobOutcome } from '../ports.ts';
 
 async function probe({ brokers: { clock, self }, withBrokers }: JobPorts, target: Holder): Promise<Probe> {
-  const { probeTimeoutMs } = INSPECTION_LIMITS;
+  const { probeTimeoutMs, sendTimeoutMs } = INSPECTION_LIMITS;
   const attempt = new Attempt(clock);
   const late = `${self} gets no answer from the master of ${target.group} within ${probeTimeoutMs / 1_000} s.`;
   const held = `The master of ${target.group} ${HOLDS_WRITES} within ${probeTimeoutMs / 1_000} s.`;
+  const unanswered = `The master of ${target.group} ${NO_SEND_OK} within ${sendTimeoutMs / 1_000} s.`;
   let timer: NodeJS.Timeout | undefined;
   const timeout = new Promise<Result<never>>((resolve) => {
-    timer = setTimeout(() => resolve(refused('timedOut', attempt.isWriteHeld ? held : late)), probeTimeoutMs);
+    const fail = (message: string): void => resolve(refused('timedOut', message));
+    timer = setTimeout(() => {
+      if (attempt.isSendUnanswered)
+        timer = setTimeout(
+          () => fail(attempt.isSendUnanswered ? unanswered : late),
+          sendTimeoutMs - probeTimeoutMs,
+        );
+      else fail(attempt.isWriteHeld ? held : late);
+    }, probeTimeoutMs);
   });
   const sent = withBrokers((brokerOf) => brokerOf(target.kind).probe(target, attempt));
   const done = await Promise.race([sent, timeout]).finally(() => clearTimeout(timer));

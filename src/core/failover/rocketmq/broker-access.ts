@@ -2,11 +2,13 @@
  * Finds brokers that send heartbeats but cannot be probed, because they refuse the request or no node reaches them.
  * Their sets still fail over, based on heartbeats, but more slowly. The leader probes every broker periodically, so
  * that an alert reveals the problem before a failover does. No election depends on these checks.
+ *
+ * Each probe opens a connection. So the checks also find a master that no longer accepts any, which is an outage.
  */
 
 import { aboutBrokerSet } from '../../alerts/subject.ts';
 import type { Context } from '../../leader/context.ts';
-import type { BrokerAnswer } from '../../leader/rocketmq-port.ts';
+import { type BrokerAnswer, hasAnswered } from '../../leader/rocketmq-port.ts';
 import { durationText } from '../../primitives/figure-text.ts';
 import type { GroupKey, NodeName } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
@@ -18,6 +20,8 @@ import type { Access, Obstacle, SetContext, SetRun } from './set-context.ts';
 const ANSWER_MS = 2_000;
 /** Pauses between two checks of one broker. Each check leaves a line in the broker's log. */
 const PAUSE_MS = { answers: 60_000, doubted: 2_000, hindered: 10_000 } as const;
+/** The pause after a master's answer. It grows with the number of sets, which bounds the leader's checks a second. */
+const MASTER_PAUSE_MS = { least: 5_000, perSet: 30 } as const;
 /** Checks in a row that have to fail for an alert. */
 const FAILURES_FOR_ALERT = 2;
 /** No check starts while this many requests to brokers, of any kind, are in flight. */
@@ -38,6 +42,35 @@ export const hasUnaskableBrokers = ({ alerts }: Context, set: GroupKey): boolean
 export function knownObstacle({ access }: SetRun, id: number): Obstacle | null {
   const { failures = 0, obstacle = null } = access.get(id) ?? {};
   return failures >= FAILURES_FOR_ALERT ? obstacle : null;
+}
+
+/**
+ * Since when the broker has accepted no connection, although it sends heartbeats. A broker that has never answered may
+ * be behind NAT or a firewall that lets its clients pass. So it counts only with `wasReported`, which says that an earlier
+ * leader has found this outage.
+ */
+export function closedToClientsSinceMs(
+  { context }: SetContext,
+  access: Access | undefined,
+  wasReported: boolean,
+  now: Instant,
+): number | null {
+  if (access === undefined || access.failures === 0) return null;
+  const { answered, unansweredSinceMs } = access;
+  const hasProvenPath = answered !== null && (answered.via === null || context.hears(answered.via, now));
+  return hasProvenPath || wasReported ? unansweredSinceMs : null;
+}
+
+function nextCheckMs(
+  sets: SetContext,
+  set: BrokerSet,
+  broker: Broker,
+  { nextMs, answered, failures }: Access,
+): number {
+  const isUnderWay = nextMs === Number.POSITIVE_INFINITY;
+  if (broker.id !== set.master || answered === null || failures > 0 || isUnderWay) return nextMs;
+  const { least, perSet } = MASTER_PAUSE_MS;
+  return Math.min(nextMs, answered.atMs + Math.max(least, perSet * sets.context.state().brokerSets.size));
 }
 
 /** Why the probe with this answer failed; null if a broker of this set answered. */
@@ -68,13 +101,24 @@ function obstacleOf(set: BrokerSet, answer: BrokerAnswer): Obstacle | null {
   }
 }
 
+const wasSent = (answer: BrokerAnswer): boolean => answer.kind !== 'silent' || answer.waitedMs > 0;
+
+/** A broker that has been away may return with other settings, such as TLS. It is checked again at once. */
+function forgetAnswer(access: Access): void {
+  access.answered = null;
+  if (access.nextMs !== Number.POSITIVE_INFINITY) access.nextMs = 0;
+}
+
 /** Starts the checks that are due, and raises or clears the set's alerts according to the finished ones. */
 export function watchAccess(sets: SetContext, set: BrokerSet, run: SetRun, now: Instant): void {
   for (const [id, { address }] of run.access)
     if (set.brokers.get(id)?.address !== address) run.access.delete(id);
   for (const broker of set.brokers.values()) {
     const access = run.access.get(broker.id);
-    const isIdle = access === undefined || (access.failed === null && now.monotonicMs >= access.nextMs);
+    if (access?.answered != null && !sets.isHeard(set, sets.refOf(set, broker), now)) forgetAnswer(access);
+    const isIdle =
+      access === undefined ||
+      (access.failed === null && now.monotonicMs >= nextCheckMs(sets, set, broker, access));
     if (access?.failed != null) heedFailure(sets, set, broker, access, now);
     else if (isIdle && sets.asks.size < MOST_QUESTIONS_OUT) beginCheck(sets, set, run, broker, now);
   }
@@ -101,10 +145,13 @@ function beginCheck(sets: SetContext, set: BrokerSet, run: SetRun, broker: Broke
     failed: null,
     failures: 0,
     obstacle: null,
+    answered: null,
+    unansweredSinceMs: null,
   };
   access.nextMs = Number.POSITIVE_INFINITY;
   run.access.set(broker.id, access);
   const question = { address: broker.address, ask: { kind: 'probe' }, timeoutMs: ANSWER_MS } as const;
+  const answers: BrokerAnswer[] = [];
   const tryPaths = (
     [via = null, ...others]: readonly (NodeName | null)[],
     found: Obstacle | null,
@@ -112,14 +159,24 @@ function beginCheck(sets: SetContext, set: BrokerSet, run: SetRun, broker: Broke
   ) => {
     const isAsked = sets.asks.ask(question, via, at, (answer, then) => {
       const obstacle = obstacleOf(set, answer);
+      answers.push(answer);
+      if (hasAnswered(answer)) {
+        access.answered = { atMs: then.monotonicMs, via };
+        access.unansweredSinceMs = null;
+      }
       if (obstacle === null) {
         Object.assign(access, { failures: 0, obstacle, nextMs: then.monotonicMs + PAUSE_MS.answers });
         return;
       }
       // Prefer a refusal as the reason: it says more than a timeout at a node that has no route to the broker.
       const telling = found === null || obstacle.cause === 'brokerRefuses' ? obstacle : found;
-      if (others.length > 0) tryPaths(others, telling, then);
-      else access.failed = { obstacle: telling, atMs: then.monotonicMs };
+      if (others.length > 0) {
+        tryPaths(others, telling, then);
+        return;
+      }
+      access.failed = { obstacle: telling, atMs: then.monotonicMs };
+      const isUnanswered = !answers.some(hasAnswered) && answers.some(wasSent);
+      access.unansweredSinceMs = isUnanswered ? (access.unansweredSinceMs ?? now.monotonicMs) : null;
     });
     if (!isAsked) access.nextMs = at.monotonicMs + PAUSE_MS.doubted;
   };
@@ -136,8 +193,10 @@ function heedFailure(sets: SetContext, set: BrokerSet, broker: Broker, access: A
     access.obstacle = failed.obstacle;
   } else if (sets.isHeard(set, ref, now)) return;
   access.failed = null;
-  access.nextMs =
-    now.monotonicMs + (access.failures < FAILURES_FOR_ALERT ? PAUSE_MS.doubted : PAUSE_MS.hindered);
+  // The end of an outage has to be noticed soon.
+  const isOutage = broker.id === set.master && access.answered !== null && access.unansweredSinceMs !== null;
+  const isDoubted = access.failures < FAILURES_FOR_ALERT || isOutage;
+  access.nextMs = now.monotonicMs + (isDoubted ? PAUSE_MS.doubted : PAUSE_MS.hindered);
 }
 
 const REMEDIES: Readonly<Record<Obstacle['cause'], string>> = {

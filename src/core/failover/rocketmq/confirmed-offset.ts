@@ -1,7 +1,7 @@
 /** Finds the offset up to which enough slaves have copied a master's messages for the master to answer SEND_OK. */
 
 import type { Broker, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
-import type { SetContext } from './set-context.ts';
+import type { SetContext, SetRun } from './set-context.ts';
 
 /**
  * The master's newest heartbeat, with a `confirmOffset` that stays behind while sends wait for slaves. A master that waits
@@ -22,3 +22,13 @@ export function masterHeartbeatOf(
   const copied = slaveOffsets[awaitedSlaves - 1] ?? 0n;
   return { ...heartbeat, confirmOffset: copied < heartbeat.maxOffset ? copied : heartbeat.maxOffset };
 }
+
+/** The slaves in the sync state set whose newest heartbeat shows less than this offset. */
+export const membersBehind = (sets: SetContext, set: BrokerSet, offset: bigint): Broker[] =>
+  set.syncStateSet
+    .flatMap((id) => (id === set.master ? [] : (set.brokers.get(id) ?? [])))
+    .filter((slave) => (sets.heartbeatOf(sets.refOf(set, slave))?.maxOffset ?? 0n) < offset);
+
+/** The members that lack messages whose sends have timed out. */
+export const lateMembers = (sets: SetContext, set: BrokerSet, { lag }: SetRun): Broker[] =>
+  lag.overdue === null ? [] : membersBehind(sets, set, lag.overdue.offset);

@@ -19,7 +19,9 @@ import { writeRefusalOf } from '../../state/rocketmq/acknowledgements.ts';
 import { masterBrokerOf, wasNeverMastered } from '../../state/rocketmq/broker-set-queries.ts';
 import { type Broker, type BrokerSet, PERMISSION_BITS } from '../../state/rocketmq/broker-set-state.ts';
 import type { MetadataState } from '../../state/state.ts';
-import { masterHeartbeatOf } from './confirmed-offset.ts';
+import { closedToClientsSinceMs } from './broker-access.ts';
+import { SAME_HEARTBEAT_MS } from './confirmation-lag.ts';
+import { lateMembers, masterHeartbeatOf } from './confirmed-offset.ts';
 import { hasTakenMasterRole } from './master-role.ts';
 import { acceptLoss } from './records.ts';
 import { refusalText } from './route-alerts.ts';
@@ -31,11 +33,7 @@ const OUTAGE_MS = 10_000;
  * is needed because one obstacle often follows another, and the second shows only in the next heartbeats.
  */
 const CALM_MS = 3_000;
-/**
- * A broker sends each heartbeat to every node, and all these copies arrive within this time. A heartbeat that arrives
- * later is a new one.
- */
-const SAME_HEARTBEAT_MS = 500;
+const ACCEPTS_NO_CONNECTION = 'accepts no new connection from any node';
 
 /**
  * The master's offsets from one heartbeat. While messages wait for slaves and `confirmOffset` does not advance, the
@@ -149,11 +147,25 @@ export class SetOutages {
     const set = state.brokerSets.get(name);
     const hasConfirmed = set !== undefined && this.#noteConfirmation(set, watch);
     const ofMaster = set === undefined ? routesOnlyObstacle(state, name) : this.#obstacleOf(set, watch, now);
-    const obstacle = ofMaster ?? permissionObstacle(state, name);
+    const closure = set === undefined ? null : this.#closureOf(set, now);
+    const obstacle = ofMaster ?? closure?.obstacle ?? permissionObstacle(state, name);
     const nowMs = now.monotonicMs;
     if (obstacle !== null)
-      watch.outage = { sinceMs: watch.outage?.sinceMs ?? nowMs, seenMs: nowMs, obstacle };
+      watch.outage = { sinceMs: watch.outage?.sinceMs ?? closure?.sinceMs ?? nowMs, seenMs: nowMs, obstacle };
     else if (hasConfirmed || nowMs - (watch.outage?.seenMs ?? 0) >= CALM_MS) watch.outage = null;
+  }
+
+  /** Finds a master that serves only the clients which are connected already. */
+  #closureOf(set: BrokerSet, now: Instant): { readonly sinceMs: number; readonly obstacle: string } | null {
+    const sets = this.#sets;
+    const master = masterBrokerOf(set);
+    if (master === null) return null;
+    const raised = sets.context.alerts.find('takesNoWrites', aboutBrokerSet(set.key));
+    const wasReported = raised?.message.includes(ACCEPTS_NO_CONNECTION) === true;
+    const sinceMs = closedToClientsSinceMs(sets, sets.run(set, now).access.get(master.id), wasReported, now);
+    if (sinceMs === null) return null;
+    const obstacle = `master ${master.id} (${master.address}) runs, but ${ACCEPTS_NO_CONNECTION}. Clients that are connected may still be served. Check its limit of open files and the firewall before its port, or stop it so that a slave takes over.`;
+    return { sinceMs, obstacle };
   }
 
   /** Returns whether the master has confirmed further messages since the last call. */
@@ -185,9 +197,18 @@ export class SetOutages {
     if (watch.confirmation === null && sets.run(set, now).tellings.get(master.id)?.done === false)
       return `broker ${master.id} was elected, but has not taken the role of master. Read its log, and restart it. ${acceptLoss(set)}`;
     if (writeRefusalOf(set) !== null) return refusalText(set, master);
-    return this.#waitsForSlaves(set, master, watch)
-      ? `master ${master.id} stores messages that its slaves do not confirm. Check the slaves, and their link to its replication port; ${commandLine('broker-set show', [set.name])} shows their offsets.`
+    return this.#waitsForSlaves(set, master, watch) || this.#confirmsLate(set, watch, now)
+      ? `master ${master.id} stores messages that its slaves do not confirm in time. Check the slaves, and their link to its replication port; ${commandLine('broker-set show', [set.name])} shows their offsets.`
       : null;
+  }
+
+  #confirmsLate(set: BrokerSet, { confirmation }: Watch, now: Instant): boolean {
+    const run = this.#sets.run(set, now);
+    const { overdue } = run.lag;
+    if (overdue === null || confirmation === null || confirmation.confirmOffset >= overdue.offset)
+      return false;
+    // A master also waits for a slave that is joining, so the wait counts without a late member if messages keep coming.
+    return confirmation.maxOffset > overdue.offset || lateMembers(this.#sets, set, run).length > 0;
   }
 
   #waitsForSlaves(set: BrokerSet, master: Broker, { confirmation }: Watch): boolean {

@@ -17,6 +17,7 @@ import { isRoleStepOf, roleStep, STEPPED_DOWN_CLOSED } from '../../primitives/st
 import type { Command } from '../../state/command.ts';
 import type { BrokerSet, BrokerSetRecord } from '../../state/rocketmq/broker-set-state.ts';
 import type { AutomaticStop, MetadataState } from '../../state/state.ts';
+import { lateMembers } from './confirmed-offset.ts';
 import type { SetContext, SetDoubt, SetRun } from './set-context.ts';
 
 /** The history record of the election, or the loss of a master, with which the current master epoch began. */
@@ -164,7 +165,7 @@ export function heedRefusal(sets: SetContext, command: Command, { code }: Refusa
         sets,
         set,
         'shortage',
-        `Master ${set.master} of broker set ${set.name} has lost every member of its sync state set outside its IDC, so writes wait. The write policy does not let it drop the last of them. Writes resume once one of these slaves has caught up; 'pollux status' shows whether they are running. If writes cannot wait, accept fewer copies with ${commandLine('broker-set set', [set.name], { 'on-shortage': 'degrade' })}.`,
+        `Master ${set.master} of broker set ${set.name} waits for a slave in another IDC, as its write policy demands, and each of those is down or too far behind. Check with 'pollux status' that they run, and check the line between the IDCs. If writes cannot wait, accept fewer copies with ${commandLine('broker-set set', [set.name], { 'on-shortage': 'degrade' })}.`,
         now,
       );
     return;
@@ -200,22 +201,20 @@ export function renew(sets: SetContext, set: BrokerSet, code: Renewed, message: 
   sets.context.alerts.raise(code, aboutBrokerSet(set.key), message, now);
 }
 
-/** Whether the master that waited has been replaced, or every member has since received a newer message. */
-function hasShortageEnded(sets: SetContext, set: BrokerSet, shortAt: SetRun['shortAt']): boolean {
+/** Whether the master that waited has been replaced, or every member has since received a newer message in time. */
+function hasShortageEnded(sets: SetContext, set: BrokerSet, run: SetRun): boolean {
+  const { shortAt } = run;
   if (shortAt?.masterEpoch !== set.masterEpoch) return true;
+  if (lateMembers(sets, set, run).length > 0) return false;
   const { offset } = shortAt;
   return offset !== null && set.syncStateSet.every((id) => (offsetOf(sets, set, id) ?? 0n) > offset);
 }
 
 /** Whether the alert's cause is known to be gone, so that it need not expire. */
-function isRepaired(
-  sets: SetContext,
-  set: BrokerSet,
-  { claimant = '', waitsForAllSlaves, shortAt }: SetRun,
-  code: Renewed,
-): boolean {
+function isRepaired(sets: SetContext, set: BrokerSet, run: SetRun, code: Renewed): boolean {
+  const { claimant = '', waitsForAllSlaves } = run;
   if (code === 'shortage')
-    return (set.onShortage === 'degrade' && !waitsForAllSlaves) || hasShortageEnded(sets, set, shortAt);
+    return (set.onShortage === 'degrade' && !waitsForAllSlaves) || hasShortageEnded(sets, set, run);
   return (sets.context.state().registrations.get(claimant)?.name ?? set.name) !== set.name;
 }
 
@@ -233,7 +232,7 @@ function reviewInheritedShortage(sets: SetContext, set: BrokerSet, run: SetRun, 
   // An old heartbeat may have an offset from before the shortage, which the slaves have long passed.
   if (heartbeat == null || now.monotonicMs - heartbeat.atMs > sets.masterSilenceMs(set, ref)) return;
   run.shortAt ??= { masterEpoch: set.masterEpoch, offset: heartbeat.maxOffset };
-  if (hasShortageEnded(sets, set, run.shortAt)) alerts.clear('shortage', subject);
+  if (hasShortageEnded(sets, set, run)) alerts.clear('shortage', subject);
 }
 
 export function clearExpiredAlerts(sets: SetContext, set: BrokerSet, run: SetRun, now: Instant): void {

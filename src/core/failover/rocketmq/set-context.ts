@@ -18,6 +18,7 @@ import type { Broker, BrokerSet, ElectionReason } from '../../state/rocketmq/bro
 import type { HistoryEvidence } from '../../state/state-parts.ts';
 import type { BrokerAsks } from './broker-asks.ts';
 import type { BrokerRound } from './confirmation.ts';
+import { ConfirmationLag } from './confirmation-lag.ts';
 import {
   type BrokerEvidenceStore,
   type BrokerObserverReports,
@@ -107,6 +108,10 @@ export type Access = {
   /** Consecutive checks that failed while the broker was alive. `obstacle` is the reason for the last failure. */
   failures: number;
   obstacle: Obstacle | null;
+  /** When the broker's present process last answered on a new connection, and through which node. Null is this node. */
+  answered: { readonly atMs: number; readonly via: NodeName | null } | null;
+  /** The start of the first of the consecutive checks in which no node got any answer on a new connection. */
+  unansweredSinceMs: number | null;
 };
 
 /** The first heartbeat that showed a master waiting for its slaves at this `confirmOffset`. */
@@ -147,6 +152,9 @@ export type SetRun = {
   /** An offset that the master has reported in this epoch, and so an upper bound for the epoch's start. */
   offsetInEpoch: bigint | null;
   stall: Stall | null;
+  lag: ConfirmationLag;
+  /** The time of the master's heartbeat at which this leader last tried to drop members. */
+  dropTriedMs: number;
   /** No slave confirms the master's writes, and pollux must not drop them all from the sync state set. */
   waitsForAllSlaves: boolean;
   /** This leader has just applied the election that began the epoch. */
@@ -194,6 +202,8 @@ export const newSetRun = (nowMs: number): SetRun => ({
   admissions: new Map(),
   offsetInEpoch: null,
   stall: null,
+  lag: new ConfirmationLag(),
+  dropTriedMs: Number.NEGATIVE_INFINITY,
   waitsForAllSlaves: false,
   isFresh: false,
   electingAfter: null,
@@ -225,6 +235,7 @@ function enterEpoch(run: SetRun, masterEpoch: number): void {
   run.admissions.clear();
   run.offsetInEpoch = null;
   run.stall = null;
+  run.lag = new ConfirmationLag();
   run.waitsForAllSlaves = false;
   run.isFresh = false;
   run.doubt = null;

@@ -4,16 +4,19 @@
  * the connection would end that wait, but brokers from 5.4.0 on then drop the slave without the controller's
  * consent. Operators therefore turn that off (`haHousekeepingInterval`), and pollux removes the slave instead.
  *
+ * A slave that still copies, but so slowly that sends time out, is removed in the same way.
+ *
  * The master adopts the smaller set when it next polls for its role. Until then it waits for more brokers than the
  * committed set names, so every member still holds all acknowledged messages.
  */
 
+import { commandLine } from '../../primitives/command-line.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { minInSyncReplicasOf, writeRefusalOf } from '../../state/rocketmq/acknowledgements.ts';
 import { losesLastRemoteMember, masterBrokerOf } from '../../state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
 import { waitsForConsent } from '../../state/rocketmq/predictions.ts';
-import { masterHeartbeatOf } from './confirmed-offset.ts';
+import { masterHeartbeatOf, membersBehind } from './confirmed-offset.ts';
 import { renew } from './records.ts';
 import type { SetContext, SetRun } from './set-context.ts';
 
@@ -30,7 +33,6 @@ export function dropStuckMembers(sets: SetContext, set: BrokerSet, run: SetRun, 
   const master = masterBrokerOf(set);
   if (master === null || run.search !== null || run.round !== null || run.death !== null) return;
   const said = masterHeartbeatOf(sets, set, master);
-  const { stall } = run;
   // A lower epoch is no obstacle: a master that was elected after an epoch without messages never records its own.
   if (said?.confirmOffset === undefined || said.epoch > set.masterEpoch) return;
   const { confirmOffset, maxOffset, atMs } = said;
@@ -38,28 +40,33 @@ export function dropStuckMembers(sets: SetContext, set: BrokerSet, run: SetRun, 
   const seen = confirmOffset < maxOffset ? { confirmOffset, maxOffset, syncStateSetEpoch, atMs } : null;
   if (
     seen === null ||
-    stall?.confirmOffset !== confirmOffset ||
-    stall.syncStateSetEpoch !== syncStateSetEpoch
-  ) {
+    run.stall?.confirmOffset !== confirmOffset ||
+    run.stall.syncStateSetEpoch !== syncStateSetEpoch
+  )
     run.stall = seen;
-    run.waitsForAllSlaves = false;
-    return;
-  }
+  run.lag.note({ confirmOffset, maxOffset, atMs });
+  const { stall } = run;
+  const { overdue } = run.lag;
+  if (stall === seen && overdue === null) run.waitsForAllSlaves = false;
+  if (stall === null || sets.awaitsProposal(run, now)) return;
   const members = set.syncStateSet.flatMap((id) => set.brokers.get(id) ?? []);
   const timeoutMs = Math.max(...members.map((one) => sets.masterSilenceMs(set, sets.refOf(set, one))));
   // Measure the wait by the master's heartbeats, so that no possible successor is dropped after the master has died.
-  if (atMs - stall.atMs < timeoutMs || sets.awaitsProposal(run, now)) return;
-  run.stall = seen;
-  const staying = members.filter(
-    (one) => one === master || (sets.heartbeatOf(sets.refOf(set, one))?.maxOffset ?? 0n) >= stall.maxOffset,
+  const wait = [{ offset: stall.maxOffset, sinceMs: stall.atMs }, overdue].find(
+    (one) => one !== null && atMs - Math.max(one.sinceMs, run.dropTriedMs) >= timeoutMs,
   );
-  if (staying.length === members.length) return;
+  if (wait == null) return;
+  run.stall = seen;
+  run.dropTriedMs = atMs;
+  const behind = membersBehind(sets, set, wait.offset);
+  if (behind.length === 0) return;
+  const staying = members.filter((one) => !behind.includes(one));
   run.waitsForAllSlaves = staying.length === 1 && !mayWriteAlone(sets, set, master);
   if (run.waitsForAllSlaves) {
     const message =
-      `No slave of broker set ${set.name} confirms the messages of master ${master.id}, so its writes time out. ` +
-      'The nodes drop the last slave only if the master may write alone, which takes the plug-in or a release before 5.4.0, ' +
-      'minInSyncReplicas=1, and a set that degrades on shortage. Bring a slave back.';
+      `No slave of broker set ${set.name} confirms the messages of master ${master.id} in time, and the master may not write alone. ` +
+      `Start a slave, or repair its line to the master; ${commandLine('broker-set show', [set.name])} shows their offsets. ` +
+      'A master writes alone only with the plug-in or a release before 5.4.0, minInSyncReplicas=1, and a set that degrades on shortage.';
     renew(sets, set, 'shortage', message, now);
     return;
   }
@@ -70,7 +77,7 @@ export function dropStuckMembers(sets: SetContext, set: BrokerSet, run: SetRun, 
     sets.context.log('warn', 'brokerSet.membersStuck', {
       set: set.name,
       brokers: set.syncStateSet.filter((id) => !syncStateSet.includes(id)),
-      waitedMs: Math.round(atMs - stall.atMs),
+      waitedMs: Math.round(atMs - wait.sinceMs),
     });
   const command = {
     type: 'brokerSet.alterSyncStateSet',

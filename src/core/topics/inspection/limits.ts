@@ -1,7 +1,9 @@
 /** The bounds of the inspection. */
 export const INSPECTION_LIMITS = {
-  /** A probe fails after this time, including its connection. It is also the most that a dead master delays a round. */
+  /** A probe fails after this time, including its connection. */
   probeTimeoutMs: 2_000,
+  /** A probe that waits for SEND_OK gets as much time as RocketMQ's producers give a send, because its failure can page. */
+  sendTimeoutMs: 3_000,
   /** The time for slaves to confirm a probe. It ends before the probe's own time, so that the error names the slaves. */
   confirmTimeoutMs: 1_500,
   /** The pause between two looks for a probe message in a RocketMQ queue. */

@@ -17,6 +17,8 @@ const HOLDING_MS = 4_000;
 
 /** The phrase that a probe's error contains if the writes of a Redis master are paused. */
 export const HOLDS_WRITES = 'answers reads, but no write';
+/** The phrase for a RocketMQ master that leaves a send unanswered until a producer would give up. */
+export const NO_SEND_OK = 'accepts connections, but acknowledges no message';
 
 /**
  * The error texts (remarks) of a RocketMQ broker which mean that it refuses all sends, each with its remedy. The text
@@ -34,10 +36,20 @@ const REFUSALS: readonly { readonly remark: RegExp; readonly remedy: string }[] 
     remedy: "Free space on the master's disk. If the disk is not full, read the master's store.log.",
   },
   {
-    remark: /\[REJECTREQUEST\]|\[PC_SYNCHRONIZED\]/,
+    remark: /\[REJECTREQUEST\]|\[PC_SYNCHRONIZED\]|\[(TIMEOUT|PCBUSY)_CLEAN_QUEUE\]/,
     remedy: "Check the broker's disk and load, and read in its log whether it has taken the role of master.",
   },
   { remark: /in-sync replicas not enough/, remedy: 'Start the slaves of the broker set.' },
+  {
+    remark: new RegExp(NO_SEND_OK),
+    remedy: "Check the master's process and disk, its slaves, and the line to them.",
+  },
+  // FLUSH_DISK_TIMEOUT, SLAVE_NOT_AVAILABLE and FLUSH_SLAVE_TIMEOUT come without a remark.
+  { remark: /: code 10\.$/, remedy: 'The master cannot flush messages in time. Check its disk.' },
+  {
+    remark: /: code 1[12]\.$/,
+    remedy: 'No slave confirms messages in time. Check the slaves, and the line to them.',
+  },
 ];
 
 /**

@@ -84,6 +84,8 @@ export class FakeBroker {
   masterHaAddress: string | null = null;
   reconnectsInMs = 0;
   upstream: Connection | null = null;
+  /** Behind a narrow line, it copies one message in this time. Null: the line is no limit. */
+  copiesEveryMs: number | null = null;
   /** The connections of the brokers that copy from it, by their ids. */
   readonly downstream = new Map<number, Connection>();
   epochs: EpochEntry[] = [];
@@ -267,8 +269,10 @@ export class FakeBroker {
       if (connection === undefined) return id === this.id;
       return !this.noticesSilence || connection.laggingMs < LAG_LIMIT_MS;
     });
+    // A real master computes its confirm offset anew when it adopts a smaller set.
+    const confirmOffset = Math.max(this.confirmOffset, this.#copiedOffset());
     const caughtUp = [...this.downstream.values()]
-      .filter(({ reported, silentMs }) => silentMs === 0 && reported >= this.confirmOffset)
+      .filter(({ reported, silentMs }) => silentMs === 0 && reported >= confirmOffset)
       .map(({ slave }) => slave.id);
     const wanted = staying.length < this.syncStateSet.length ? staying : union(staying, caughtUp);
     // The plug-in withdraws a proposal with an unknown outcome by proposing the unchanged set.

@@ -78,7 +78,9 @@ function transfer(connection: Connection): void {
     if (entry !== undefined) appendEpoch(slave, entry);
     connection.idleMs = 0;
   };
-  for (const message of master.log.slice(slave.log.length, slave.log.length + MESSAGES_PER_STEP)) {
+  const count =
+    slave.copiesEveryMs === null ? MESSAGES_PER_STEP : Number(connection.idleMs >= slave.copiesEveryMs);
+  for (const message of master.log.slice(slave.log.length, slave.log.length + count)) {
     copyEpoch();
     slave.log.push(message);
   }

@@ -11,6 +11,7 @@ import { registration } from '../../state/broker-set-fixture.ts';
 import { AlertJudge } from './alert-judge.ts';
 import { NAME } from './broker-signs.ts';
 import { BrokerTier, IDC_A, IDC_B, NODES } from './broker-tier.ts';
+import { OBSTACLES } from './fake-brokers.ts';
 import { blockOnShortage, runningSet, STOCK } from './set-ups.ts';
 
 const LIVES = Number(process.env['SET_LIVES'] ?? 8);
@@ -28,6 +29,7 @@ function repair(world: BrokerTier): void {
     if (broker.state === 'down') broker.restart();
     broker.state = 'up';
     broker.takesRoles = true;
+    broker.copiesEveryMs = null;
   }
 }
 
@@ -99,6 +101,59 @@ test('a master that waits for a fixed number of copies is an alert only while it
   world.until(() => world.alertOf('shortage') === undefined, 'cleared', 6_000);
 });
 
+test('a master goes on without a slave that copies too slowly, but a burst costs no member', () => {
+  const world = judgedWorld();
+  const { syncStateSetEpoch } = world.set;
+  world.broker(3).copiesEveryMs = 300;
+  world.run(5_000);
+  repair(world);
+  world.run(5_000);
+  assert.equal(world.set.syncStateSetEpoch, syncStateSetEpoch);
+  world.broker(3).copiesEveryMs = 300;
+  world.run(30_000);
+  assert.deepEqual([world.set.syncStateSet, world.set.syncStateSetEpoch], [[1, 2], syncStateSetEpoch + 1]);
+  assert.doesNotMatch(world.tier.alertEvents.join(), /shortage|takesNoWrites/);
+  repair(world);
+  world.until(() => world.isWhole(), 'whole');
+  world.judge();
+});
+
+test('a slow slave that may not be dropped is one lasting alert', () => {
+  const world = judgedWorld();
+  blockOnShortage(world);
+  world.broker(3).copiesEveryMs = 300;
+  world.run(40_000);
+  const events = world.tier.alertEvents.filter(
+    (event) => event.includes(world.leader) && /shortage|takesNoWrites/.test(event),
+  );
+  assert.equal(events.length, 1, events.join());
+  repair(world);
+  world.until(() => world.alertOf('shortage') === undefined, 'cleared', 8_000);
+});
+
+test('a master that stops accepting connections is an alert, also under the next leader', () => {
+  const world = runningSet(STOCK);
+  world.run(5_000);
+  world.currentMaster.obstacle = OBSTACLES.firewall;
+  world.until(() => /accepts no new connection/.test(world.alertOf('takesNoWrites') ?? ''), 'raised', 20_000);
+  world.tier.input(world.leader, { kind: 'handOver' });
+  world.run(30_000);
+  assert.notEqual(world.alertOf('takesNoWrites'), undefined);
+  world.currentMaster.obstacle = null;
+  world.until(() => world.alertOf('takesNoWrites') === undefined, 'cleared', 15_000);
+});
+
+test('a master that the nodes have never reached, or that refuses only their account, is no outage', () => {
+  const behindNat = runningSet({ ...STOCK, obstacle: OBSTACLES.firewall });
+  const withAcl = runningSet(STOCK);
+  withAcl.run(5_000);
+  withAcl.currentMaster.obstacle = OBSTACLES.acl;
+  for (const world of [behindNat, withAcl]) {
+    world.run(25_000);
+    assert.equal(world.alertOf('takesNoWrites'), undefined);
+  }
+});
+
 test('a set with fixed roles is an alert while only its slave is registered', () => {
   const { tier, leader } = foundedTier();
   const messages = () =>
@@ -134,6 +189,7 @@ function live(seed: number): ReadonlySet<string> {
     () => world.kill(someBroker().id),
     () => Object.assign(someBroker(), { state: 'silent' }),
     () => Object.assign(someBroker(), { takesRoles: false }),
+    () => Object.assign(someBroker(), { copiesEveryMs: 300 }),
     () => someBroker().unreachableFrom.add(pick(NODES)),
     () => world.cutSite(pick([IDC_A, IDC_B])),
     () => world.cutLink(),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { GroupRecord } from '../../../../src/core/topics/inspection/group-record.ts';
-import { lastingRefusal } from '../../../../src/core/topics/inspection/refused-writes.ts';
+import { lastingRefusal, NO_SEND_OK } from '../../../../src/core/topics/inspection/refused-writes.ts';
 
 const CLOSED =
   'The broker at a:1 refuses request 310: broker unable to service, until 2030-01-01 00:00:00,000.';
@@ -34,4 +34,14 @@ test('a master that refuses three probes in a row takes no writes, also if only 
 test("a master that takes the other IDC's probes, or refuses only the nodes' account, is no outage", () => {
   assert.equal(refusalAfter(60_000, { 'idc-a': CLOSED, 'idc-b': null }), null);
   assert.equal(refusalAfter(60_000, { 'idc-a': 'User:pollux has no permission to access Topic:a.' }), null);
+});
+
+test('a master whose sends time out takes no writes, unless one IDC gets SEND_OK', () => {
+  for (const error of [
+    `The master of a ${NO_SEND_OK} within 3 s.`,
+    'The broker at a:1 refuses request 310: code 12.',
+  ]) {
+    assert.match(refusalAfter(10_000, { 'idc-a': error, 'idc-b': error }) ?? '', /the line to them/);
+    assert.equal(refusalAfter(60_000, { 'idc-a': error, 'idc-b': null }), null);
+  }
 });

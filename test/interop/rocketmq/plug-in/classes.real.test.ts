@@ -17,6 +17,7 @@ const PLUG_IN_SOURCES = join(repositoryRoot, 'src/sdk/java/broker/pollux/rocketm
 
 const CHECKS = {
   membership: { file: 'Membership.java', what: 'every committed member has every confirmed message' },
+  probation: { file: 'Probation.java', what: 'a slow slave joins again only after it has kept up' },
   epochs: { file: 'CompleteEpochFile.java', what: 'an epoch without messages does not defeat truncation' },
   sends: { file: 'WaitingSends.java', what: 'only a confirmed send gets SEND_OK' },
   gate: { file: 'WriteGate.java', what: 'a master steps down only after the sends that it has admitted' },
@@ -47,6 +48,7 @@ const BUGS: Readonly<Record<string, SourceBug>> = {
     from: 'initCacheFromEntries(kept);',
     to: 'super.appendEntry(added);',
   },
+  'a probation ends although the slave lags': { check: 'probation', from: '!isOver(nowMs)', to: 'false' },
   'a send outlives its epoch': { check: 'sends', from: 'hasEnded || ', to: '' },
   'the gate does not wait': { check: 'gate', from: '!admitted.isEmpty() &&', to: 'isOpen &&' },
 };

@@ -18,6 +18,7 @@ public final class Checks {
       case "membership" -> {
         for (int seed = 1; seed <= SEEDS; seed++) new MembershipWalk(seed).run();
       }
+      case "probation" -> NarrowLine.check();
       case "epochs" -> epochs(Path.of(parameters[1]));
       case "sends" -> sends();
       case "gate" -> gate();

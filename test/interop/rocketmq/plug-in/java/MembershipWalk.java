@@ -29,19 +29,23 @@ final class MembershipWalk {
   /** The highest offset that was acknowledged to a producer or shown to a consumer. */
   private long promised;
   private long nowMs;
+  /** A probation outlasts most walks, so only some of them have any. */
+  private boolean skipsProbations;
 
   MembershipWalk(long seed) {
     this.seed = seed;
     random = new Random(seed);
-    master = new Membership(MASTER, () -> logEnd, offset -> promised = Math.max(promised, offset));
+    master = new Membership(MASTER, () -> logEnd, offset -> promised = Math.max(promised, offset), () -> skipsProbations);
     learn(0);
   }
 
   void run() {
+    skipsProbations = seed % 4 != 0;
     for (int step = 0; step < STEPS; step++) {
       randomStep(SLAVES.get(random.nextInt(SLAVES.size())));
       checkMembers();
     }
+    skipsProbations = true;
     recover(SLAVES.subList(0, random.nextInt(SLAVES.size() + 1)));
   }
 

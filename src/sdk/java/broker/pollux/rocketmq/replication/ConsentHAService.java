@@ -100,7 +100,7 @@ final class ConsentHAService extends AutoSwitchHAService {
 
   private void begin(int masterEpoch) {
     if (epoch != null) epoch.end();
-    MasterEpoch next = new MasterEpoch(masterEpoch, getLocalBrokerId(), defaultMessageStore);
+    MasterEpoch next = new MasterEpoch(masterEpoch, getLocalBrokerId(), defaultMessageStore, this::lacksMembers);
     next.commit(broker.getReplicasManager().getSyncStateSet());
     epoch = next;
     gate.open();
@@ -208,6 +208,14 @@ final class ConsentHAService extends AutoSwitchHAService {
   @Override
   public int inSyncReplicasNums(long offset) {
     gate.leave();
+    return countedMembers();
+  }
+
+  private boolean lacksMembers() {
+    return countedMembers() < defaultMessageStore.getMessageStoreConfig().getMinInSyncReplicas();
+  }
+
+  private int countedMembers() {
     MasterEpoch current = epoch;
     Set<Long> required = requiredMembers;
     if (current == null || required == null) return REFUSES_SENDS;

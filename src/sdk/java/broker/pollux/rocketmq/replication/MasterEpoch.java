@@ -2,6 +2,7 @@ package pollux.rocketmq.replication;
 
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.TimeUnit;
+import java.util.function.BooleanSupplier;
 import org.apache.rocketmq.remoting.protocol.body.SyncStateSet;
 import org.apache.rocketmq.store.CommitLog.GroupCommitRequest;
 import org.apache.rocketmq.store.MessageStore;
@@ -14,10 +15,10 @@ final class MasterEpoch {
   private final MessageStore store;
   private final WaitingSends sends = new WaitingSends();
 
-  MasterEpoch(int number, long brokerId, MessageStore store) {
+  MasterEpoch(int number, long brokerId, MessageStore store, BooleanSupplier lacksMembers) {
     this.number = number;
     this.store = store;
-    membership = new Membership(brokerId, store::getMaxPhyOffset, store::setConfirmOffset);
+    membership = new Membership(brokerId, store::getMaxPhyOffset, store::setConfirmOffset, lacksMembers);
   }
 
   static long monotonicMs() {

@@ -6,6 +6,7 @@ import java.util.HashSet;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.BooleanSupplier;
 import java.util.function.LongConsumer;
 import java.util.function.LongSupplier;
 
@@ -35,6 +36,7 @@ final class Membership {
   }
 
   private static final class Slave {
+    final Probation probation = new Probation();
     long ackOffset = -1;
     /** The end of the master's log at {@code targetAtMs}. The slave's lag is the time that it takes to get there. */
     long targetOffset;
@@ -49,6 +51,8 @@ final class Membership {
   private final long self;
   private final LongSupplier logEnd;
   private final LongConsumer onConfirm;
+  /** Whether the master refuses sends until another slave joins. */
+  private final BooleanSupplier lacksMembers;
   /** One entry for each broker of the set that was a member or has replicated in this master epoch. */
   private final Map<Long, Slave> slaves = new HashMap<>();
   private int setEpoch = -1;
@@ -58,10 +62,11 @@ final class Membership {
   private volatile long confirmOffset;
 
   /** Nothing further is confirmed until {@link #commit} has named the members. */
-  Membership(long self, LongSupplier logEnd, LongConsumer onConfirm) {
+  Membership(long self, LongSupplier logEnd, LongConsumer onConfirm, BooleanSupplier lacksMembers) {
     this.self = self;
     this.logEnd = logEnd;
     this.onConfirm = onConfirm;
+    this.lacksMembers = lacksMembers;
     confirmOffset = logEnd.getAsLong();
   }
 
@@ -82,6 +87,9 @@ final class Membership {
   synchronized boolean commit(Set<Long> members, int epoch, long nowMs) {
     if (epoch <= setEpoch) return false;
     setEpoch = epoch;
+    for (long id : committed) {
+      if (id != self && !members.contains(id)) slaves.get(id).probation.dropped(nowMs);
+    }
     committed = Collections.unmodifiableSet(new TreeSet<>(members));
     for (long id : members) {
       if (id != self) slaveOf(id, nowMs).isJoining = false;
@@ -98,13 +106,14 @@ final class Membership {
 
   synchronized void acknowledged(long id, long offset, long nowMs) {
     Slave slave = slaveOf(id, nowMs);
+    if (offset > slave.ackOffset) slave.probation.copied(nowMs);
     slave.ackOffset = offset;
     long end = logEnd.getAsLong();
     if (offset >= slave.targetOffset) {
       boolean isClose = offset >= end || nowMs - slave.targetAtMs <= JOINING_LAG_MS;
       setTarget(slave, nowMs);
       if (isClose) slave.hasFailed = false;
-      if (isClose && !slave.isJoining && !committed.contains(id)) {
+      if (isClose && !slave.isJoining && !committed.contains(id) && mayJoin(slave, nowMs)) {
         slave.isJoining = true;
         updateAwaited();
       }
@@ -122,6 +131,7 @@ final class Membership {
     for (Slave slave : slaves.values()) {
       if (slave.ackOffset >= slave.targetOffset) setTarget(slave, nowMs);
       else if (!slave.hasFailed && nowMs - slave.targetAtMs > maxLagMs) fail(slave);
+      slave.probation.lags(nowMs - slave.targetAtMs, nowMs);
     }
     confirmUpTo(logEnd.getAsLong());
   }
@@ -134,7 +144,7 @@ final class Membership {
    */
   synchronized Proposal propose(boolean dropsFirst) {
     if (hasEnded) return null;
-    boolean drops = awaited.stream().anyMatch(id -> id != self && slaves.get(id).hasFailed);
+    boolean drops = awaitsFailedSlave();
     boolean mayAdd = !(drops && dropsFirst);
     Set<Long> members = new TreeSet<>();
     members.add(self);
@@ -149,6 +159,15 @@ final class Membership {
   /** The master epoch is over, so nothing more is confirmed or proposed. */
   synchronized void end() {
     hasEnded = true;
+  }
+
+  /** A probation must not prolong an outage that this slave could end. */
+  private boolean mayJoin(Slave slave, long nowMs) {
+    return slave.probation.isOver(nowMs) || lacksMembers.getAsBoolean() || awaitsFailedSlave();
+  }
+
+  private boolean awaitsFailedSlave() {
+    return awaited.stream().anyMatch(id -> id != self && slaves.get(id).hasFailed);
   }
 
   private Slave slaveOf(long id, long nowMs) {
