@@ -4,8 +4,10 @@
  */
 
 import { type Alert, isTrouble, mostSevere } from '../core/alerts/board.ts';
+import { entryOf } from '../core/alerts/catalogue.ts';
 import { lostIdcsIn } from '../core/alerts/consequences.ts';
 import { isOutage } from '../core/alerts/outages.ts';
+import { impactOf } from '../core/alerts/page-text.ts';
 import { ALERT_CODES } from '../core/alerts/released.ts';
 import { ownerOfAlerts } from '../core/applications/alert-owners.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
@@ -44,6 +46,7 @@ export function* setHealth(
   const { level } = yield* judgeHealth(nodeApi, servers, nodeAlerts);
   measures.set('pollux_health', {}, HEALTH_VALUES[level]);
   yield* setAlerts(measures, alerts, ownerOfAlerts(nodeApi.state(), wallMs));
+  setAlertTexts(measures, alerts);
   setReleasedAlerts(measures, nodeApi, alerts);
   yield* setWrites(measures, nodeApi, servers, alerts);
 }
@@ -100,6 +103,16 @@ function* setAlerts(
         1,
       );
     yield VALUE_WORK_BYTES;
+  }
+}
+
+function setAlertTexts(measures: Measures, alerts: readonly Alert[]): void {
+  measures.clear('pollux_alert_info');
+  for (const name of new Set(alerts.map((alert) => alert.name))) {
+    const impact = impactOf(name);
+    const entry = entryOf(name);
+    if (impact !== null && entry !== null)
+      measures.set('pollux_alert_info', { name, impact, meaning: entry.meaning, remedy: entry.remedy }, 1);
   }
 }
 

@@ -200,6 +200,11 @@ export const METRICS = {
     help: '1 for the alert idcLost and for each alert that follows from it, on every node.',
     labels: ['name', 'severity', 'subject', 'node', 'group', 'broker_set', 'server', 'lost_idc'],
   },
+  pollux_alert_info: {
+    kind: 'gauge',
+    help: '1 for each name of an active critical alert, with the texts that the shipped rules put into a page.',
+    labels: ['name', 'impact', 'meaning', 'remedy'],
+  },
   pollux_alert_cause: {
     kind: 'gauge',
     help: '1 for the cause that an active alert about a backlog names, on every node.',

@@ -388,7 +388,8 @@ describe('node metrics', () => {
     });
     const lost = alertOf('idcLost', aboutIdc(siteName('idc-b')));
     const consequences = node.alertRows.map((alert) => ({ ...alert, causedBy: lost.id }));
-    node.alertRows = [lost, ...consequences, { ...gone, backlogCause: 'noReader' }];
+    const stalled = alertOf('nodeStalled', { kind: 'node', node: node.status().node });
+    node.alertRows = [lost, stalled, ...consequences, { ...gone, backlogCause: 'noReader' }];
     const shown = await page();
     assert.match(shown.join('\n'), /^pollux_alert_lost_idc\{name="held",.*lost_idc="idc-b"\} 1$/m);
     assert.deepEqual(

@@ -23,6 +23,11 @@ export type AlertEntry = {
   readonly severity: Severity;
   /** The alert says that its group or broker set takes no writes. Such an alert is critical. */
   readonly stopsWrites?: true;
+  /**
+   * What clients lose or cannot do, as a statement without a full stop. A page begins with it (`page-text.ts`). A critical
+   * alert needs it, unless `stopsWrites` says enough.
+   */
+  readonly impact?: string;
   readonly subjects: readonly SubjectKind[];
   /** One statement without a full stop. The console uses it as a title. */
   readonly meaning: string;
@@ -327,6 +332,7 @@ export const ALERTS = {
   // Queues on Redis Streams.
   messagesDropped: {
     severity: 'critical',
+    impact: 'Consumers have lost messages',
     subjects: ['topic', 'consumerGroup'],
     meaning: 'A retention limit has dropped unacknowledged messages in the last 10 minutes',
     remedy:
@@ -336,6 +342,7 @@ export const ALERTS = {
   },
   messagesVanished: {
     severity: 'critical',
+    impact: 'Consumers have lost messages',
     subjects: ['topic', 'consumerGroup'],
     meaning:
       'Something other than pollux has deleted a queue with unacknowledged messages in the last 10 minutes',
@@ -450,6 +457,7 @@ export const ALERTS = {
   },
   gatewayLockedOut: {
     severity: 'critical',
+    impact: 'Callers of a gateway cannot send or receive once its open connections end',
     subjects: ['group'],
     meaning:
       "A broker refuses a gateway's login. The gateway is unhealthy, and its callers fail once its open connections end",
@@ -487,6 +495,7 @@ export const ALERTS = {
   },
   offsetBeyondEnd: {
     severity: 'critical',
+    impact: 'Consumers miss new messages',
     subjects: ['consumerGroup'],
     meaning: "A consumer group's offset is beyond the end of a queue, so its consumers skip new messages",
     remedy:
@@ -591,6 +600,7 @@ export const ALERTS = {
   // Nodes. Each node raises these by itself.
   noMajority: {
     severity: 'critical',
+    impact: 'Clients may get no failover, and writes may stop',
     subjects: ['node'],
     meaning: 'The node cannot reach a majority of the nodes',
     remedy:
@@ -599,6 +609,7 @@ export const ALERTS = {
   },
   noLeader: {
     severity: 'critical',
+    impact: 'Clients may get no failover, and writes may stop',
     subjects: ['node'],
     meaning: 'A majority of the nodes is up, but has had no leader for 3 s',
     remedy: 'Check the network, disks and logs of the nodes.',
@@ -606,6 +617,7 @@ export const ALERTS = {
   },
   nodeStalled: {
     severity: 'critical',
+    impact: 'Clients of this node may get outdated routes',
     subjects: ['node'],
     meaning: 'The node has been stalled for 3 s',
     remedy: "Check the node's disk and its host.",
@@ -694,6 +706,7 @@ export const ALERTS = {
   },
   oneSiteOnly: {
     severity: 'critical',
+    impact: 'Clients get no new master if one fails',
     subjects: ['node'],
     meaning: 'Nothing fails over automatically, because all voting nodes are at one site',
     remedy: 'Add nodes at the other sites with `pollux member add`.',

@@ -262,6 +262,7 @@ export const SERVER_ALERTS = {
   },
   secondMaster: {
     severity: 'critical',
+    impact: 'Clients can lose writes',
     subjects: ['server'],
     meaning: "A server at one of the group's addresses takes writes, although it is not the group's master",
     remedy:
@@ -271,6 +272,7 @@ export const SERVER_ALERTS = {
   },
   lockedOut: {
     severity: 'critical',
+    impact: 'Clients may lose writes',
     subjects: ['server'],
     meaning: 'The server needs a password that pollux does not have, and may take writes as a second master',
     remedy:

@@ -1,6 +1,7 @@
 /** Compares the raised alerts with what the webhooks have been told, and finds each webhook's next call. */
 import { type Alert, isCritical, isNamed } from '../alerts/board.ts';
 import { entryOf, RECHECK_MS } from '../alerts/catalogue.ts';
+import { abridged, pageText } from '../alerts/page-text.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { groupBy, sortedBy } from '../primitives/lists.ts';
 import type { Result } from '../primitives/refusal.ts';
@@ -58,7 +59,7 @@ export const noticed = (application: string, alert: Alert): NoticedAlert => {
     name: alert.name,
     severity: alert.severity,
     subject: { ...(group && { group }), ...(topic && { topic }), ...(consumerGroup && { consumerGroup }) },
-    message: alert.message.slice(0, NOTIFICATION_LIMITS.messageCharacters),
+    message: abridged(pageText(alert, group), NOTIFICATION_LIMITS.messageCharacters),
     sinceWallMs: alert.sinceWallMs,
   };
 };

@@ -4,6 +4,7 @@
  * Several nodes may make the same call. The copies have the same ids, by which a receiver recognises them.
  */
 import { type Alert, isCritical, isNamed } from '../alerts/board.ts';
+import { pageText } from '../alerts/page-text.ts';
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import type { Notice, NoticedAlert } from '../state/applications/notifications.ts';
@@ -83,7 +84,7 @@ export class StandbyPager {
     );
     const isCurrent = view.isCurrent && isolation === undefined;
     this.#currentSinceMs = isCurrent ? Math.min(this.#currentSinceMs, now.monotonicMs) : Infinity;
-    if (isolation !== undefined) this.#pageForIsolation(isolation.message, view.lastIndex, now);
+    if (isolation !== undefined) this.#pageForIsolation(pageText(isolation, undefined), view.lastIndex, now);
     if (isCurrent) {
       this.#withoutMajoritySinceMs = Infinity;
       this.#reviewOwnPages(view, now);

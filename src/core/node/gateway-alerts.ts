@@ -46,7 +46,7 @@ export class GatewayAlerts {
       return {
         name: 'gatewayLockedOut',
         subject: aboutGroup(key),
-        message: `The brokers of ${key} refuse the login of these gateways: ${gateways}.`,
+        message: `The brokers of ${key} refuse the login of these gateways: ${gateways}. Write the brokers' current password into each gateway's --brokers-file.`,
       };
     });
     this.#context.alerts.setAll((alert) => isNamed(alert, 'gatewayLockedOut'), findings, now);

@@ -109,7 +109,7 @@ function lossMessage(
   const voters = nodes.filter(({ isLearner }) => !isLearner);
   const isLastMajority = voters.filter(({ state }) => state !== 'silent').length <= majorityOf(voters.length);
   return [
-    ...groupsSentence('Taking no writes', [...stopped]),
+    ...(stopped.size === 0 ? ['Writes go on so far.'] : groupsSentence('Taking no writes', [...stopped])),
     `IDC ${loss.idc} is lost: none of its nodes and servers answers. That affects ${counted(affected.length, 'group')}.`,
     ...groupsSentence(
       'Writing with fewer copies than the policy asks for',
@@ -117,7 +117,7 @@ function lossMessage(
     ),
     ...consumerWaitSentences(rocketmqMasters(state)),
     ...(isLastMajority ? ['The remaining nodes are the last majority: stop no other node.'] : []),
-    '`pollux alerts` lists the consequences, each with the command that helps.',
+    'Check the power and the network of the IDC. `pollux alerts` lists the consequences, each with the command that helps.',
   ].join(' ');
 }
 

@@ -1,5 +1,6 @@
 /** What a chat message says: a title, and for each alert one line with a link to its page in the console. */
 import { entryOf } from '../../core/alerts/catalogue.ts';
+import { abridged } from '../../core/alerts/page-text.ts';
 import { OPERATORS, type WebhookCall } from '../../core/applications/notices.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { sortedBy } from '../../core/primitives/lists.ts';
@@ -20,11 +21,8 @@ function pageOf({ application, name, subject: { group, topic, consumerGroup } }:
     : flowLink({ cluster, topic, consumerGroup });
 }
 
-function shortened(text: string): string {
-  const characters = [...text.replace(/[\s\p{C}]+/gu, ' ')];
-  const { lineCharacters } = WEBHOOK_LIMITS;
-  return characters.slice(0, lineCharacters).join('') + (characters.length > lineCharacters ? '…' : '');
-}
+const shortened = (text: string, length: number = WEBHOOK_LIMITS.lineCharacters): string =>
+  abridged(text.replace(/[\s\p{C}]+/gu, ' '), length);
 
 export function lineOf({ event, notice }: WebhookCall, consoleUrl: string): Line {
   const about = notice.alertId.split('/').slice(2).join('/');
@@ -32,7 +30,9 @@ export function lineOf({ event, notice }: WebhookCall, consoleUrl: string): Line
     event === 'raised'
       ? `${notice.severity.toUpperCase()}: ${notice.message}`
       : `RESOLVED: ${entryOf(notice.name)?.meaning ?? notice.name} (${about})`;
-  return { text: shortened(whole), link: `${consoleUrl}/${pageOf(notice)}` };
+  const { criticalCharacters, lineCharacters } = WEBHOOK_LIMITS;
+  const length = notice.severity === 'critical' ? criticalCharacters : lineCharacters;
+  return { text: shortened(whole, length), link: `${consoleUrl}/${pageOf(notice)}` };
 }
 
 /**
@@ -42,7 +42,7 @@ export function lineOf({ event, notice }: WebhookCall, consoleUrl: string): Line
 function withConsequences(call: WebhookCall, consoleUrl: string, most: number): Line {
   const { text, link } = lineOf(call, consoleUrl);
   const { consequences = [] } = call;
-  const beneath = consequences.slice(0, most).map(shortened);
+  const beneath = consequences.slice(0, most).map((line) => shortened(line));
   if (consequences.length > most) beneath.push('And further alerts.');
   return { text: [text, ...beneath].join('\n↳ '), link };
 }

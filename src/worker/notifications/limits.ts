@@ -17,11 +17,13 @@ export const WEBHOOK_LIMITS = {
   /** A chat message shows this many alerts, and counts the others. */
   linesPerMessage: 10,
   lineCharacters: 400,
+  /** A critical alert gets a longer line. It stays within the 1,024 characters of a summary at PagerDuty. */
+  criticalCharacters: 800,
   /**
    * The maximum number of lines about consequences beneath an alert. With these, the alert's text stays within the
    * 3,000 characters of a section in Slack.
    */
-  consequenceLines: 6,
+  consequenceLines: 5,
   /** The maximum length at which an alert quotes a service's reason for refusing a message. */
   refusalCharacters: 120,
   /** The time for which calls have to fail before `webhookFails` is raised. */

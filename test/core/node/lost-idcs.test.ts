@@ -37,7 +37,10 @@ for (const state of ['down', 'hung'] as const)
     const group = loseIdcA('degrade', state);
     for (const node of [NODE_B, WITNESS])
       assert.deepEqual(shown(group, node), ['>degraded', '>noAnswer', '>noAnswer', 'idcLost']);
-    assert.match(messageOf(group), /^IDC idc-a is lost.* fewer copies .*: main\/orders\. .*last majority/);
+    assert.match(
+      messageOf(group),
+      /^Writes go on so far\. IDC idc-a is lost.* fewer copies .*: main\/orders\. .*last majority/,
+    );
     assert.equal(group.tier.alertEvents.filter((event) => /pollux-w .* idcLost/.test(event)).length, 1);
   });
 

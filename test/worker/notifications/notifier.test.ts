@@ -217,7 +217,7 @@ for (const [name, refusal] of REFUSALS) {
     }));
     await settled();
     assert.deepEqual([chat.taken.length, chat.refusals], [1, []]);
-    assert.match(chat.taken.join(), /订单订….*https:\/\/pollux.test\/#\/consumers\/main\/t\d+\/readers/);
+    assert.match(chat.taken.join(), /订单订?….*https:\/\/pollux.test\/#\/consumers\/main\/t\d+\/readers/);
     if (count > 1) assert.match(chat.taken.join(), /30 new alerts.*And 2\d more/);
     chat.isRevoked = true;
     world.alerts = [];
@@ -315,7 +315,7 @@ test('a lost IDC is one chat message with its consequences, and a consequence th
   assert.equal(await messagesAt(102_000, [shortage]), 2);
   assert.match(chat.taken[1] ?? '', /operators: 1 resolved/);
   assert.equal(await messagesAt(130_000, [shortage]), 3);
-  assert.match(chat.taken[2] ?? '', /CRITICAL: Writes wait/);
+  assert.match(chat.taken[2] ?? '', /CRITICAL: main\/orders: Clients cannot write\. Writes wait/);
 });
 
 test("a message of long alerts stays within Rocket.Chat's 5,000 characters", async (t) => {

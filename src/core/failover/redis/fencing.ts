@@ -192,7 +192,7 @@ function choose(context: Context, group: BrokerGroup, phase: Fencing, run: Group
 }
 
 const closedText = (group: BrokerGroup, detail: string): string =>
-  `${detail}. Once that stop is lifted, ${group.name} fails over without loss. To see who set it, run: pollux automation list`;
+  `The failover waits: ${detail}. Once that stop is lifted, ${group.name} fails over without loss. To see who set it, run: pollux automation list`;
 
 /** How many bytes of acknowledged writes the choice may lose: 0 if it is proven, and null if unknown. */
 function predictedLossBytes(

@@ -242,7 +242,7 @@ const masterlessMessage = (set: BrokerSet): string =>
   `Broker set ${set.name} has no master. ` +
   (set.unproven
     ? `It is not known which broker holds all acknowledged messages, so the election waits until all of ${[...set.brokers.keys()].join(', ')} answer. `
-    : `The set gets a master as soon as one of ${set.syncStateSet.join(', ')} is back; each of them holds everything that was acknowledged. `) +
+    : `The set gets a master as soon as one of ${set.syncStateSet.join(', ')} is back; each of them holds everything that was acknowledged. Start one of these brokers. `) +
   (set.uncleanElection === true && !set.unproven
     ? 'Unclean election is on: while none of them is heard, any other broker that is back becomes the master.'
     : acceptLoss(set));

@@ -28,7 +28,7 @@ function messageOf(name: Loss['name'], flow: Flow, queues: Flow['queues']): stri
     case 'messagesDropped':
       return `The broker has removed up to ${count} from ${place} before consumer group ${consumerGroup} acknowledged them. ${queues.some(({ fault }) => fault !== undefined) ? `To go on with the oldest message that is left, stop the consumers and run: ${skip}` : `See: ${commandLine('flows', [topic], { cluster })}`}`;
     case 'messagesVanished':
-      return `Topic ${topic} was deleted at the broker with ${count} that consumer group ${consumerGroup} had not acknowledged, and has been created again. pollux did not delete it.`;
+      return `Topic ${topic} was deleted at the broker with ${count} that consumer group ${consumerGroup} had not acknowledged, and has been created again. pollux did not delete it. Find out who did, and have the producers send these messages again.`;
   }
 }
 

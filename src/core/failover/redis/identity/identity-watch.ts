@@ -229,7 +229,7 @@ function setAlert(
     context.alerts.raise(
       'secondMaster',
       server,
-      `${replica.id} (${replica.endpoints.client}) runs as a master without a fence, and pollux may not change it (${alert.name}). The writes that it takes reach no other server of the group.`,
+      `${replica.id} (${replica.endpoints.client}) runs as a master without a fence, and pollux may not change it (${alert.name}). The writes that it takes reach no other server of the group. Keep clients away from it, and follow its other alert in 'pollux alerts'.`,
       now,
     );
   else context.alerts.clear('secondMaster', server);

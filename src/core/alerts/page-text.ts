@@ -1,0 +1,29 @@
+/**
+ * The text of a critical alert for a pager, which shows no other field. It says what is concerned and what clients cannot
+ * do. The alert's own message follows, with the cause and the next step.
+ */
+import type { Alert } from './board.ts';
+import { entryOf } from './catalogue.ts';
+
+/** Null for alerts that are not critical, and for `idcLost`, whose message begins with the groups that have stopped. */
+export function impactOf(name: string): string | null {
+  const entry = entryOf(name);
+  return entry?.impact ?? (entry?.stopsWrites ? 'Clients cannot write' : null);
+}
+
+export function pageText(
+  { name, message }: Pick<Alert, 'name' | 'message'>,
+  about: string | undefined,
+): string {
+  const impact = impactOf(name);
+  if (impact === null) return message;
+  return about === undefined ? `${impact}. ${message}` : `${about}: ${impact}. ${message}`;
+}
+
+/** Leaves out the middle of a text that is too long, because an alert's message ends with the command that helps. */
+export function abridged(text: string, length: number): string {
+  if (text.length <= length) return text;
+  const half = Math.floor((length - 1) / 2);
+  // A cut must not leave half of a surrogate pair.
+  return `${text.slice(0, half)}…${text.slice(-half)}`.replace(/\p{Surrogate}/gu, '');
+}
