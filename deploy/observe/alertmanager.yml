@@ -18,6 +18,11 @@ route:
           receiver: team-orders
         - matchers: ['owner="team-billing"']
           receiver: team-billing
+    # Each group that stops is a notification of its own. Otherwise it would wait for `group_interval`, and then only
+    # update the incident of the first. The rules that fire for one outage share one notification.
+    - matchers: ['severity="critical"', 'alertname=~"Pollux(CriticalAlert|.*WithoutMaster|.*WritesBlocked)"']
+      group_by: [job, group, broker_set, server, topic]
+      group_wait: 5s
 
 # One failure is one page: while an IDC is lost, the operators hear only of PolluxIdcLost, and of what has another cause.
 inhibit_rules:

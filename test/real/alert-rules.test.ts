@@ -186,6 +186,58 @@ test("an owner's alert has its own cause, although the leader was last scraped b
   });
 });
 
+test('no critical alert of an owner equals a warning in the labels that stock inhibit rules compare', () => {
+  const input = ['critical', 'warning'].map(
+    (severity) =>
+      `pollux_alert{job="pollux",namespace="pollux",application="main/shop",severity="${severity}",silenced="false"}`,
+  );
+  const checks = ['namespace', 'cluster, service', 'dev, instance'].map((equal) => ({
+    expr: `count(count by (${equal}) (ALERTS{alertname="PolluxOwnerAlert"}))`,
+    eval_time: '1m',
+    exp_samples: [{ labels: '{}', value: 2 }],
+  }));
+  passesPromtool({
+    input_series: input.map((series) => ({ series, values: '1x1' })),
+    promql_expr_test: checks,
+  });
+});
+
+test('a page says what clients cannot do, then why, and then what to do', () => {
+  const labels = { job: 'pollux', severity: 'critical', lost_idc: 'idc-a' };
+  const lost = 'job="pollux",severity="critical",lost_idc="idc-a"';
+  const input = [
+    `pollux_alert_lost_idc{${lost},name="idcLost"}`,
+    `pollux_alert_lost_idc{${lost},name="shortage",group="main/orders"}`,
+    'pollux_alert_info{job="pollux",name="shortage",impact="No writes",meaning="No slaves",remedy="Start them."}',
+  ];
+  const expected = {
+    PolluxCriticalAlert: {
+      exp_labels: { ...labels, name: 'shortage', group: 'main/orders' },
+      exp_annotations: {
+        summary: 'main/orders: No writes. No slaves.',
+        description:
+          'Start them. `pollux alerts` shows the details of this alert, and the command that helps.',
+      },
+    },
+    PolluxIdcLost: {
+      exp_labels: labels,
+      exp_annotations: {
+        summary:
+          'Clients cannot write to 1 of the groups. IDC idc-a is lost: none of its nodes and servers answers.',
+        description: 'shortage: 1. `pollux alerts` lists the consequences, each with the command that helps.',
+      },
+    },
+  };
+  passesPromtool({
+    input_series: input.map((series) => ({ series, values: '1x1' })),
+    alert_rule_test: Object.entries(expected).map(([alertname, alert]) => ({
+      eval_time: '1m',
+      alertname,
+      exp_alerts: [alert],
+    })),
+  });
+});
+
 test('of the critical rules, only those about another failure lack the label by which a lost IDC inhibits them', () => {
   const critical = 'job="pollux",severity="critical"';
   const input = [

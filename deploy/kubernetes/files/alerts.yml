@@ -14,7 +14,10 @@ groups:
         keep_firing_for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "IDC {{ $labels.lost_idc }} is lost: none of its nodes and servers answers."
+          summary: >-
+            {{ with printf "count(max by (group, broker_set) (pollux_alert_lost_idc{job=%q, lost_idc=%q, severity='critical',
+            name!='idcLost'}))" $labels.job $labels.lost_idc | query }}Clients cannot write to {{ . | first | value }} of the groups.
+            {{ end }}IDC {{ $labels.lost_idc }} is lost: none of its nodes and servers answers.
           description: >-
             {{ range printf "count by (name) (max by (name, node, group, broker_set, server)
             (pollux_alert_lost_idc{job=%q, lost_idc=%q, name!='idcLost'}))" $labels.job $labels.lost_idc | query | sortByLabel "name" }}
@@ -43,8 +46,8 @@ groups:
         annotations:
           summary: "Group {{ $labels.group }} acknowledges no write."
           description: >-
-            Too few slaves are left, or the master is out of memory or disk. `pollux status` says which cause
-            applies, and names the command that helps.
+            Too few slaves acknowledge in time, or the master refuses writes or connections. `pollux status` says which
+            cause applies, and names the command that helps.
 
       - alert: PolluxBrokerSetWithoutMaster
         expr: >-
@@ -67,10 +70,10 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "Broker set {{ $labels.broker_set }} acknowledges no write: too few slaves are left."
+          summary: "Broker set {{ $labels.broker_set }} acknowledges no write."
           description: >-
-            Bring back the brokers that `pollux status` names. To accept writes with fewer copies, run `pollux broker-set
-            set SET --on-shortage degrade`.
+            Too few slaves confirm in time, or the master refuses messages or connections. `pollux status` says which
+            cause applies, and names the command that helps.
 
       # A critical alert about a node concerns only that node, so it is excluded. If all nodes are
       # affected, PolluxNoMajority fires.
@@ -83,8 +86,17 @@ groups:
         for: 30s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.group }}{{ $labels.broker_set }}{{ $labels.application }} has the alert {{ $labels.name }}."
-          description: "`pollux alerts` shows the details of this alert, and the command that helps."
+          summary: >-
+            {{ $labels.group }}{{ $labels.broker_set }}
+            {{- with $labels.server }}, server {{ . }}{{ end }}
+            {{- with $labels.topic }}, topic {{ . }}{{ end }}
+            {{- with printf "pollux_alert_info{job=%q, name=%q}" $labels.job $labels.name | query }}:
+            {{ . | first | label "impact" }}. {{ . | first | label "meaning" }}
+            {{- else }} has the alert {{ $labels.name }}{{ end }}.
+          description: >-
+            {{ with printf "pollux_alert_info{job=%q, name=%q}" $labels.job $labels.name | query }}
+            {{- . | first | label "remedy" }} {{ end -}}
+            `pollux alerts` shows the details of this alert, and the command that helps.
 
       - alert: PolluxGroupDegraded
         expr: "max by (job, group) (pollux_group_degraded and on (job, instance) pollux_node_current == 1) == 1"
@@ -184,6 +196,13 @@ groups:
           max by (job, name, severity, application, owner, class, group, topic, consumer_group)
           (pollux_alert{silenced="false"})
         keep_firing_for: 30s
+        # Stock inhibit rules let a critical alert mute the warnings of the same name if these labels are equal or absent:
+        # `namespace` in kube-prometheus, `service` in Debian's package, and `instance` in Alertmanager's own example.
+        # Only critical alerts get them here, so that they mute no warning of any team.
+        labels:
+          namespace: '{{ if eq $labels.severity "critical" }}{{ $labels.application }}{{ end }}'
+          service: '{{ if eq $labels.severity "critical" }}{{ $labels.application }}{{ end }}'
+          instance: '{{ if eq $labels.severity "critical" }}{{ $labels.application }}{{ end }}'
         annotations:
           summary: >-
             {{ $labels.application }} has the alert {{ $labels.name }}
@@ -206,8 +225,8 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: >-
-            No node of {{ $labels.job }} is in touch with a leader. Nothing fails over, and a group that loses a slave
-            now may stop taking writes.
+            Nothing fails over, and a group that loses a slave may stop taking writes: no node of {{ $labels.job }} is in
+            touch with a leader.
           description: >-
             Start the stopped nodes with their existing data directories. If all nodes are running, check the network
             between their peer ports.
@@ -217,7 +236,7 @@ groups:
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "All voting nodes of {{ $labels.job }} are at one site, so nothing fails over automatically."
+          summary: "Nothing fails over automatically: all voting nodes of {{ $labels.job }} are at one site."
           description: "Add nodes at the other sites with `pollux member add`."
 
       - alert: PolluxNodeUnreachable
