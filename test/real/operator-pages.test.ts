@@ -18,7 +18,8 @@ test("a follower repeats the leader's unanswered page, and the last node pages b
     tier: { configuration: { governance: { webhooks } } },
   });
   t.after(close);
-  const callsOf = (name: string, type: string) => receiver.calls.filter((call) => call.data.name === name && call.type === type);
+  const callsOf = (name: string, type: string) =>
+    receiver.calls.filter((call) => call.data.name === name && call.type === type);
 
   receiver.answer.status = null;
   await groups[0]?.servers[1]?.redis.kill();
@@ -31,8 +32,13 @@ test("a follower repeats the leader's unanswered page, and the last node pages b
   const leader = await tier.leader();
   const others = tier.nodes.filter((node) => node !== leader);
   await Promise.all(others.map((node) => node.kill()));
-  const page = await eventually('the last node pages', () => callsOf('noMajority', 'alert.raised')[0] ?? null);
+  const page = await eventually(
+    'the last node pages',
+    () => callsOf('noMajority', 'alert.raised')[0] ?? null,
+  );
   for (const { data } of [copy, page]) t.diagnostic(String(data['message']));
   await others[0]?.start();
-  await eventually('that page is cleared', () => callsOf('noMajority', 'alert.cleared').some(({ data }) => data['id'] === page.data['id']));
+  await eventually('that page is cleared', () =>
+    callsOf('noMajority', 'alert.cleared').some(({ data }) => data['id'] === page.data['id']),
+  );
 });

@@ -242,7 +242,8 @@ export class Governance implements GovernancePort {
     const hasTopics = namedSets.size + topics.size + applications.size + externalClusters.size > 0;
     const scansCaches = () =>
       this.#ledMs >= CACHES_ONLY_AFTER_MS && [...groups.keys()].some((key) => isManagedRedis(state, key));
-    const isNeeded = this.#leads() && (hasTopics || this.#ports.tellsOperators || scansCaches());
+    // Any node may have to call the operators' webhook.
+    const isNeeded = this.#ports.tellsOperators || (this.#leads() && (hasTopics || scansCaches()));
     if (isNeeded) this.#worker.started();
     if (this.#leads()) this.#remind();
     this.#silentMs = isNeeded || this.#worker.isRunning ? this.#silentMs + WATCH_EVERY_MS : 0;
