@@ -9,6 +9,7 @@ import { BrokerSets } from './broker-sets.ts';
 import { QueueChangeDriver } from './changes/driver.ts';
 import { moveProcedure } from './changes/move.ts';
 import { StalledChanges } from './changes/stalled-changes.ts';
+import { CollisionWatch } from './collision-watch.ts';
 import { detailViews } from './details.ts';
 import { ExternalWatch } from './external-watch.ts';
 import type { Applications, Feature, FeaturePorts } from './feature.ts';
@@ -106,6 +107,7 @@ export class Scheduler {
       new StandbyNotifier(ports),
       new WriteStops(ports, flows),
       new HookReports(ports),
+      new CollisionWatch(ports),
       new RulePusher(ports),
       traffic,
       external,

@@ -164,7 +164,7 @@ export function openKafka(
     replicaHealth: (holder) => ofHolder(holder, replicaHealth),
     inventory: (holder) => ofHolder(holder, takeInventory),
     existing: (holder, names) => ofHolder(holder, ({ client }) => existingAmong(client, names)),
-    provision: (side) => ofSide(side, (here) => provision(here, side, notesOf(node, here.place))),
+    provision: (side) => ofSide(side, (here) => provision(here, side, notesOf(node, here.place), node)),
     planClosing: (side, purpose) =>
       ofSide(side, async (here) => {
         const plan = await planClosing(here, purpose);

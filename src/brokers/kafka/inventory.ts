@@ -1,4 +1,6 @@
 /** Lists the topics and consumer groups of a cluster, including those that pollux has not created. */
+
+import { KAFKA_PROBE_TOPIC } from '../../core/primitives/broker-kinds.ts';
 import { keyParts } from '../../core/primitives/identifiers.ts';
 import type { Topic } from '../../core/state/state.ts';
 import type { Inventory } from '../../core/topics/inventory.ts';
@@ -7,7 +9,6 @@ import type { Cluster } from './access.ts';
 import { isKafkaError, type KafkaClient } from './client/kafka-client.ts';
 import { deadLetterTopic, resentTopic } from './client/records.ts';
 import { surveyGroups, topicsOf } from './groups.ts';
-import { PROBE_TOPIC } from './topics.ts';
 
 export async function takeInventory(
   { client, external }: Cluster,
@@ -17,7 +18,7 @@ export async function takeInventory(
   const { groups, problems } = await surveyGroups(client, metadata, []);
   const readers = declared.flatMap((topic) => topic.readers?.map(({ name }) => name) ?? []);
   const known = new Set([
-    PROBE_TOPIC,
+    KAFKA_PROBE_TOPIC,
     ...declared.map(({ name }) => name),
     ...[...readers, ...groups.keys()].flatMap((name) => [deadLetterTopic(name), resentTopic(name)]),
   ]);

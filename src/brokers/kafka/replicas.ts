@@ -1,4 +1,6 @@
 /** Reads where the replicas of the tier's topics and Kafka's controllers are, and what is wrong with the replicas. */
+
+import { KAFKA_PROBE_TOPIC } from '../../core/primitives/broker-kinds.ts';
 import { firstNames } from '../../core/primitives/lists.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
 import type { Topic } from '../../core/state/state.ts';
@@ -10,7 +12,6 @@ import { addressOf, isKafkaError, type Metadata, orThrow } from './client/kafka-
 import { causeOf } from './client/library.ts';
 import { deadLetterTopic } from './client/records.ts';
 import { inSyncOf, replicasOfNewTopic, whyNotSpread } from './placement.ts';
-import { PROBE_TOPIC } from './topics.ts';
 
 const MIN_IN_SYNC = 'min.insync.replicas';
 const METADATA_LOG = { topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] };
@@ -94,7 +95,7 @@ function replicaProblems(metadata: Metadata): string[] {
 export async function replicaHealth(cluster: Cluster, declared: readonly Topic[]): Promise<ReplicaHealth> {
   const names = declared.map(({ name }) => name);
   const ofLetters = declared.flatMap(({ readers = [] }) => readers.map(({ name }) => deadLetterTopic(name)));
-  const metadata = await cluster.client.metadata([...names, ...ofLetters, PROBE_TOPIC, OFFSETS_TOPIC]);
+  const metadata = await cluster.client.metadata([...names, ...ofLetters, KAFKA_PROBE_TOPIC, OFFSETS_TOPIC]);
   const isMissing = (name: string): boolean =>
     isKafkaError(metadata.topics.get(name), 'UNKNOWN_TOPIC_OR_PARTITION');
   const missing = names.filter(isMissing);

@@ -1,7 +1,9 @@
 /** Creates and probes topics. Kafka elects its own leaders, so the tier changes only its own topics there. */
 
 import { setTimeout as sleep } from 'node:timers/promises';
+import { KAFKA_PROBE_TOPIC } from '../../core/primitives/broker-kinds.ts';
 import type { Side } from '../../core/topics/sides.ts';
+import type { HostNode } from '../host.ts';
 import { EXTERNAL_LIMITS } from '../port.ts';
 import type { Cluster } from './access.ts';
 import { changeSettings, createTopic, readSettings, type TopicSettings } from './admin.ts';
@@ -12,7 +14,6 @@ import type { Notes } from './notes.ts';
 import { inSyncOf, placementOf, replicasOfNewTopic } from './placement.ts';
 import { logOf } from './topic-log.ts';
 
-export const PROBE_TOPIC = 'pollux.probe';
 /**
  * The settings of a dead-letter topic. A dead letter stays until somebody removes it. Kafka's default retention would
  * remove it after a week, and so clear its alert.
@@ -76,37 +77,57 @@ async function createResentTopics(cluster: Cluster, groups: readonly string[]): 
   await Promise.allSettled(lacking.map((group) => createResentTopic(cluster, group)));
 }
 
+type Node = Pick<HostNode, 'externalTasks'>;
+
 /**
- * Raises `max.message.bytes` of the dead-letter topics if the topic accepts larger records than pollux's default, as an
- * adopted topic may. A limit that an administrator has set on a dead-letter topic is kept.
+ * Changes those of the dead-letter topics that pollux has created. It knows them by its own size
+ * limit, which it also gives to declared topics. Any other topic of such a name is somebody else's to configure.
  */
-async function fitLettersTo({ client }: Cluster, topic: string, groups: readonly string[]): Promise<void> {
-  const { kafkaBatchBytes, kafkaLetterOverheadBytes } = EXTERNAL_LIMITS;
-  const names = groups.map(deadLetterTopic);
-  const settings = await readSettings(client, [topic, ...names], ['max.message.bytes']);
-  const limitOf = (name: string): number =>
-    Number(orThrow(settings.get(name)).get('max.message.bytes')?.value);
-  for (const name of names)
-    if (limitOf(topic) > kafkaBatchBytes && limitOf(name) === kafkaBatchBytes)
-      await changeSettings(client, name, { 'max.message.bytes': limitOf(topic) + kafkaLetterOverheadBytes });
+async function changeOwnLetterTopics(
+  { client, external }: Cluster,
+  names: readonly string[],
+  node: Node,
+  change: TopicSettings,
+): Promise<void> {
+  const settings = await readSettings(client, names, ['max.message.bytes']);
+  const created = names.filter((name) => {
+    const limit = orThrow(settings.get(name)).get('max.message.bytes');
+    return limit?.isInherited === false && Number(limit.value) === EXTERNAL_LIMITS.kafkaBatchBytes;
+  });
+  if (created.length === 0) return;
+  const tasks = await node.externalTasks(external.key);
+  const declared = new Set<string>(tasks.flatMap(({ topics }) => topics.map(({ name }) => name)));
+  for (const name of created) if (!declared.has(name)) await changeSettings(client, name, change);
 }
 
-export async function provision(
-  cluster: Cluster,
-  { topic, queues, readers }: Side,
-  notes: Notes,
-): Promise<void> {
+/**
+ * Raises `max.message.bytes` of the dead-letter topics if the topic accepts larger records than pollux's default, as an
+ * adopted topic may.
+ */
+async function fitLettersTo(cluster: Cluster, { topic, readers }: Side, node: Node): Promise<void> {
+  const { kafkaBatchBytes, kafkaLetterOverheadBytes } = EXTERNAL_LIMITS;
+  const settings = await readSettings(cluster.client, [topic], ['max.message.bytes']);
+  const limit = Number(orThrow(settings.get(topic)).get('max.message.bytes')?.value);
+  if (limit > kafkaBatchBytes)
+    await changeOwnLetterTopics(cluster, readers.map(deadLetterTopic), node, {
+      'max.message.bytes': limit + kafkaLetterOverheadBytes,
+    });
+}
+
+export async function provision(cluster: Cluster, side: Side, notes: Notes, node: Node): Promise<void> {
+  const { topic, queues, readers } = side;
   const { createdIds } = await createMissing(cluster, [topic], queues[0]?.readQueues ?? 1);
   for (const createdId of createdIds) await notes.write({ createdId });
+  if (readers.length === 0) return;
   const { existing } = await createMissing(cluster, readers.map(deadLetterTopic), 1, KEPT);
   // pollux 0.2 created dead-letter topics without a retention setting, so add it. A retention that an administrator has
   // set is kept.
-  for (const [name, settings] of await readSettings(cluster.client, existing, ['retention.ms']))
-    if (orThrow(settings).get('retention.ms')?.isInherited) await changeSettings(cluster.client, name, KEPT);
-  if (readers.length === 0) return;
+  const settings = await readSettings(cluster.client, existing, ['retention.ms']);
+  const expiring = existing.filter((name) => orThrow(settings.get(name)).get('retention.ms')?.isInherited);
+  await changeOwnLetterTopics(cluster, expiring, node, KEPT);
   // Failures of these two steps are ignored, because consumers wait for the provisioning and can work without them. A
   // resend is then refused, and a large dead letter is truncated.
-  await Promise.allSettled([createResentTopics(cluster, readers), fitLettersTo(cluster, topic, readers)]);
+  await Promise.allSettled([createResentTopics(cluster, readers), fitLettersTo(cluster, side, node)]);
 }
 
 /**
@@ -118,8 +139,11 @@ export async function probeKafka(
   timed: (step: () => Promise<void>) => Promise<void>,
 ): Promise<void> {
   const { client } = cluster;
-  await createMissing(cluster, [PROBE_TOPIC], 1, { 'retention.ms': 3_600_000, 'segment.ms': 3_600_000 });
-  const partition = orThrow((await client.partitionsOf(PROBE_TOPIC))[0]);
+  await createMissing(cluster, [KAFKA_PROBE_TOPIC], 1, {
+    'retention.ms': 3_600_000,
+    'segment.ms': 3_600_000,
+  });
+  const partition = orThrow((await client.partitionsOf(KAFKA_PROBE_TOPIC))[0]);
   if (partition.leader !== null) await client.connect({ address: partition.leader });
   const records = [{ key: null, value: Buffer.from('probe'), headers: [] }];
   await timed(async () => {

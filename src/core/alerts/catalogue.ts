@@ -465,6 +465,15 @@ export const ALERTS = {
       "Write the broker's current password into the gateway's `--brokers-file`. The gateway reads the file again within seconds, without a restart.",
     page: 'guides/gateway.md',
   },
+  namesCollide: {
+    severity: 'warning',
+    subjects: ['topic'],
+    meaning: 'Two declarations need the same topic at Kafka or RocketMQ',
+    remedy:
+      "Have one of the two owners replace its topic or consumer group by one with another name. pollux stops neither of them, so until then one may get the other's failed messages.",
+    page: 'guides/applications.md#names-at-the-brokers',
+    recheckMs: SAMPLING_MS,
+  },
   externalClusterDegraded: {
     severity: 'warning',
     subjects: ['group'],
@@ -567,7 +576,7 @@ export const ALERTS = {
     subjects: ['consumerGroup'],
     meaning: 'The members of the consumer group subscribe to different topics or tags',
     remedy:
-      'Give all members the same subscriptions, or put them into separate consumer groups. Until then, the group skips messages.',
+      'Give all members the same subscriptions, or put them into separate consumer groups. Until then, the group skips messages. `pollux flows TOPIC --consumer-group GROUP --details` shows the filter of each member.',
     page: 'guides/rocketmq-topics.md#alerts',
     recheckMs: SAMPLING_MS,
   },

@@ -130,3 +130,5 @@ export const refuseOperation = (kind: BrokerKind, operation: TopicOperation): Re
 export const KAFKA_DEAD_LETTER_SUFFIX = '.dead-letters';
 /** On Kafka, messages that are resent to a consumer group go to a topic whose name is the group's name plus this suffix. */
 export const KAFKA_RESENT_SUFFIX = '.pollux-resent';
+/** On Kafka, the nodes write their probe messages to this topic. */
+export const KAFKA_PROBE_TOPIC = 'pollux.probe';

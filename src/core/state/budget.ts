@@ -8,6 +8,7 @@ import { LIMITS, STATE_SHARES, type StateShare } from '../primitives/limits.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
 import { isRolledBack } from './applications/transaction.ts';
+import { checkCommittedNames } from './broker-names/collisions.ts';
 import { applyRule, type Command, type CommandType } from './command.ts';
 import { checkCommand } from './command-codec.ts';
 import { type Change, recordingStore } from './journal.ts';
@@ -200,8 +201,14 @@ export class StateBudget {
     return STATE_SHARES.reduce((sum, share) => sum + this.#used[share], FRAME_BYTES);
   }
 
-  /** Applies a committed command within the budget. */
+  /** Applies a committed command, unless it exceeds the budget or makes two names collide at a broker. */
   apply(command: Command): Result<null> {
+    const named = checkCommittedNames(this.#store, command);
+    return named.ok ? this.applyWithinBudget(command) : named;
+  }
+
+  /** Applies a command without checking its names. A plan checks those of all its commands together, which is cheaper. */
+  applyWithinBudget(command: Command): Result<null> {
     if (this.#store.featureLevel < BUDGET_LEVEL) return applyRule(this.#recording, command);
     const result = addsData(command) ? this.#applyIfItFits(command) : applyRule(this.#recording, command);
     if (result.ok) this.#trimHistory();

@@ -123,6 +123,9 @@ export const GOVERNANCE_LIMITS = {
    */
   restoreWithinMs: 600_000,
   problemsNamed: 5,
+  /** How often the leader looks for names that collide at a broker, and for how many it raises an alert. */
+  collisionsEveryMs: 30_000,
+  collisionAlerts: 50,
   /** The largest result that nodes exchange, compressed and uncompressed. */
   sharedBytes: { packed: 2 * 1024 * 1024, plain: 64 * 1024 * 1024 },
   /** The maximum number of callers' requests that wait for the worker. */

@@ -5,9 +5,12 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ApplicationDeclaration } from '../../contract/applications.ts';
 import { KINDS } from '../../core/primitives/broker-kinds.ts';
+import { groupBy } from '../../core/primitives/lists.ts';
+import type { Command } from '../../core/state/command.ts';
 import type { MetadataState, Topic } from '../../core/state/state.ts';
 import { placeOn, type TopicPlace } from '../../core/state/topic-view.ts';
 import type { HttpListenerPorts } from '../endpoint.ts';
+import { findTakeovers, type Takeover, takeoverText } from './existing-names.ts';
 import type { Step } from './steps.ts';
 
 /**
@@ -55,6 +58,34 @@ async function existingGroups(
   if (!mayAdopt) return [];
   const inventory = await governance.view('inventory', { cluster });
   return inventory.ok ? inventory.value.consumerGroups.map(({ name }) => name) : [];
+}
+
+/** The takeovers of which a plan warns. They are missing if the brokers do not answer in time. */
+export async function knownTakeovers(
+  ports: HttpListenerPorts,
+  state: MetadataState,
+  cluster: string,
+  commands: readonly Command[],
+): Promise<Takeover[]> {
+  const answered = new AbortController();
+  const timedOut = sleep(BROKERS_WAIT_MS, null, { signal: answered.signal });
+  const found = await Promise.race([findTakeovers(ports, state, cluster, commands), timedOut]);
+  answered.abort();
+  return found?.ok ? found.value : [];
+}
+
+/** Adds each takeover's warning to the step of its consumer group, or else to that of the topic that moves. */
+export function withTakeovers(steps: readonly Step[], takeovers: readonly Takeover[]): Step[] {
+  const find = (kind: Step['change']['kind'], name: string) =>
+    steps.find(({ change }) => change.kind === kind && change.name === name);
+  const byStep = groupBy(
+    takeovers,
+    ({ group, topic }) => find('consumerGroup', group) ?? find('topic', topic),
+  );
+  return steps.map((step) => {
+    const warnings = byStep.get(step)?.map((one) => `Warning: ${takeoverText(one)}`) ?? [];
+    return { ...step, change: { ...step.change, notes: [...step.change.notes, ...warnings] } };
+  });
 }
 
 /**

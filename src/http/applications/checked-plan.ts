@@ -19,7 +19,7 @@ import { type HttpListenerPorts, readBarrier } from '../endpoint.ts';
 import { checkClosingByMoves } from '../endpoints/closing.ts';
 import { checkRecount, replicaWarnings } from '../endpoints/external-clusters.ts';
 import { checkAllRead } from '../endpoints/rocketmq-topics.ts';
-import { withAdoptions } from './adoptions.ts';
+import { knownTakeovers, withAdoptions, withTakeovers } from './adoptions.ts';
 import { checkClosedTopics } from './closed-topics.ts';
 import { approvalsNeeded, checkGrantable, grantsNeeded } from './consents.ts';
 import { grantWarnings } from './grant-checks.ts';
@@ -126,12 +126,13 @@ export async function checkedPlan(
   if (!approvals.ok) return approvals;
   const ofClosing = await checkClosingByMoves(ports, commands);
   if (!ofClosing.ok) return ofClosing;
-  const [ofReplicas, worded] = await Promise.all([
+  const [ofReplicas, worded, takeovers] = await Promise.all([
     replicaWarnings(ports, commands),
     withAdoptions(ports, { state, cluster, application: body.application, steps: planned.value }),
+    knownTakeovers(ports, state, cluster, commands),
   ]);
   const ofWebhook = await webhookWarnings(ports, cluster, body.application);
-  const steps = worded.map(({ change, ...step }) => {
+  const steps = withTakeovers(worded, takeovers).map(({ change, ...step }) => {
     // An adopted topic keeps its existing replicas, so the warnings about the replicas of a new topic do not
     // apply.
     const warningsOf = (command: Command) =>

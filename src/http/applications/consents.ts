@@ -8,15 +8,24 @@ import { accepted, type Result, refused } from '../../core/primitives/refusal.ts
 import { applicationKey } from '../../core/state/applications/application.ts';
 import { checkGrant, ownerOfTopic } from '../../core/state/applications/grants.ts';
 import type { Consent } from '../../core/state/applications/request.ts';
+import { checkBrokerNames } from '../../core/state/broker-names/collisions.ts';
+import { NAMING } from '../../core/state/broker-names/occupants.ts';
 import type { Command } from '../../core/state/command.ts';
 import { findTopic, isManagedRedis } from '../../core/state/queries.ts';
-import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import { findTopicView, placeOn, type TopicPlace } from '../../core/state/topic-view.ts';
-import type { HttpListenerPorts } from '../endpoint.ts';
+import type { Caller, HttpListenerPorts } from '../endpoint.ts';
+import { askForGroups, askForTopics, findTakeovers } from './existing-names.ts';
 import type { Step } from './steps.ts';
 
 const CONSENTS_NAMED = 3;
+
+const ofOperator = (kind: Consent['kind'], names: readonly string[]): Consent[] =>
+  names.map((name) => ({ kind, name, approver: null }));
+
+const distinct = (consents: readonly Consent[]): Consent[] => [
+  ...new Map(consents.map((one) => [consentText(one), one])).values(),
+];
 
 export function refuseWithoutConsent(consents: readonly Consent[]): Result<never> {
   const needs = consents.map((one) => `of ${approverText(one.approver)} to ${consentText(one)}`);
@@ -84,51 +93,58 @@ function newPlaces(state: MetadataState, command: Command): TopicPlace[] {
   return topic === null ? [] : keys.map((key) => placeOn(state, topic, key));
 }
 
-const refuseUnasked = (why: string): Result<never> =>
-  refused(
-    'brokerUnreachable',
-    `It is not known whether these names exist on the brokers already. Try again, or let an operator do this. ${why}`,
-  );
-
 /**
- * Returns the topics that these commands would place on brokers which already have a topic of the same name.
- * The application would thereby get access to the existing messages.
+ * Returns an operator's consent for each topic or group at the brokers that these commands would take over, under a
+ * declared name or a derived one. The application would thereby get access to the existing messages.
  */
-export async function topicsOnBrokers(
-  { nodeApi, governance }: HttpListenerPorts,
+async function adoptionsOnBrokers(
+  ports: HttpListenerPorts,
+  state: MetadataState,
+  cluster: string,
   commands: readonly Command[],
-): Promise<Result<string[]>> {
-  const state = nodeApi.state();
-  const places = state.enforcesGrants ? commands.flatMap((command) => newPlaces(state, command)) : [];
-  if (places.length === 0) return accepted([]);
-  const answer = await governance.view('existingTopics', { places });
-  const found = answer.ok ? answer.value : answer;
-  if (!found.ok) return refuseUnasked(found.refusal.message);
-  const registered = places.filter(
-    ({ topic, group }) => state.namedSets.has(groupName(group)) && state.topicQueues.has(topic),
+): Promise<Result<Consent[]>> {
+  if (!state.enforcesGrants) return accepted([]);
+  const places = commands.flatMap((command) => newPlaces(state, command));
+  const newGroups = commands.flatMap((command) => (command.type === 'consumerGroup.add' ? command.name : []));
+  const [topics, groups, takeovers] = await Promise.all([
+    askForTopics(ports, places),
+    newGroups.length > 0 ? askForGroups(ports, cluster) : accepted([]),
+    findTakeovers(ports, state, cluster, commands),
+  ]);
+  if (!topics.ok) return topics;
+  if (!groups.ok) return groups;
+  if (!takeovers.ok) return takeovers;
+  const registered = places
+    .filter(({ topic, group }) => state.namedSets.has(groupName(group)) && state.topicQueues.has(topic))
+    .map(({ topic }) => topic);
+  const existingGroups = newGroups.filter(
+    (name) =>
+      NAMING.rocketmq.ofConsumerGroup(name).some((topic) => state.topicQueues.has(topic)) ||
+      groups.value.some((one) => one.name === name),
   );
-  return accepted([...found.value, ...registered.map(({ topic }) => topic)]);
+  // A declared topic without an application passes to the application of the group that it is named after.
+  const namedAfterGroups = newGroups
+    .flatMap((name) => NAMING.kafka.ofConsumerGroup(name))
+    .filter((topic) => findTopicView(state, cluster, topic)?.kind === 'kafka');
+  return accepted([
+    ...ofOperator('adoptTopic', [...topics.value, ...registered, ...namedAfterGroups]),
+    ...ofOperator('adoptConsumerGroup', existingGroups),
+    ...takeovers.value.flatMap(({ kind, name }) => ofOperator(kind, [name])),
+  ]);
 }
 
-async function groupsOnBrokers(
-  { nodeApi, governance }: HttpListenerPorts,
-  cluster: string,
-  names: readonly string[],
-): Promise<Result<string[]>> {
-  const { enforcesGrants, topicQueues } = nodeApi.state();
-  if (!enforcesGrants || names.length === 0) return accepted([]);
-  const inventory = await governance.view('inventory', { cluster });
-  if (!inventory.ok) return refuseUnasked(inventory.refusal.message);
-  const { consumerGroups, problems } = inventory.value;
-  if (problems[0] !== undefined) return refuseUnasked(problems[0]);
-  return accepted(
-    names.filter(
-      (name) =>
-        topicQueues.has(RETRY_PREFIX + name) ||
-        topicQueues.has(DEAD_LETTER_PREFIX + name) ||
-        consumerGroups.some((one) => one.name === name),
-    ),
-  );
+/** Checks the names of a change that is made without a file. Only a file can ask for an operator's consent. */
+export async function checkNamesOfChange(
+  ports: HttpListenerPorts,
+  caller: Caller | null,
+  command: Extract<Command, { readonly type: 'consumerGroup.set' | 'queueChange.begin' }>,
+): Promise<Result<null>> {
+  const state = ports.nodeApi.state();
+  const named = checkBrokerNames(state, [command]);
+  if (!named.ok || caller?.grant.role !== 'owner') return named;
+  const needed = await adoptionsOnBrokers(ports, state, command.cluster, [command]);
+  if (!needed.ok) return needed;
+  return needed.value.length === 0 ? accepted(null) : refuseWithoutConsent(distinct(needed.value));
 }
 
 /**
@@ -143,24 +159,21 @@ export async function approvalsNeeded(
 ): Promise<Result<Consent[]>> {
   const named = (kind: Step['change']['kind'], action: Step['change']['action']): string[] =>
     steps.flatMap(({ change }) => (change.kind === kind && change.action === action ? change.name : []));
-  const [topics, groups] = await Promise.all([
-    topicsOnBrokers(
-      ports,
-      steps.flatMap(({ commands }) => commands),
-    ),
-    groupsOnBrokers(ports, cluster, named('consumerGroup', 'create')),
-  ]);
-  if (!topics.ok) return topics;
-  if (!groups.ok) return groups;
+  const commands = steps.flatMap((step) => step.commands);
+  const onBrokers = await adoptionsOnBrokers(ports, state, cluster, commands);
+  if (!onBrokers.ok) return onBrokers;
   const created = named('topic', 'create');
   // A new topic on Streams would hide the RocketMQ topic of its name from the cluster's clients.
   const hiding = created.filter((name) => findTopicView(state, cluster, name) !== null);
-  const adopted = [...new Set([...named('topic', 'adopt'), ...hiding, ...topics.value])];
-  const of = (kind: Consent['kind'], names: readonly string[]): Consent[] =>
-    names.map((name) => ({ kind, name, approver: null }));
+  const adoptions = distinct([
+    ...ofOperator('adoptTopic', [...named('topic', 'adopt'), ...hiding]),
+    ...onBrokers.value,
+    ...ofOperator('adoptConsumerGroup', named('consumerGroup', 'adopt')),
+  ]);
+  const isNew = (topic: string) =>
+    !adoptions.some(({ kind, name }) => kind === 'adoptTopic' && name === topic);
   return accepted([
-    ...of('adoptTopic', adopted),
-    ...of('adoptConsumerGroup', [...named('consumerGroup', 'adopt'), ...groups.value]),
-    ...of('createTopic', state.requiresApproval ? created.filter((name) => !adopted.includes(name)) : []),
+    ...adoptions,
+    ...ofOperator('createTopic', state.requiresApproval ? created.filter(isNew) : []),
   ]);
 }

@@ -14,6 +14,8 @@ import {
   isSameGrant,
 } from '../../core/state/applications/approved-grants.ts';
 import { checkRulesAct } from '../../core/state/applications/service-checks.ts';
+import { checkBrokerNames } from '../../core/state/broker-names/collisions.ts';
+import type { Occupant } from '../../core/state/broker-names/occupants.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import { findTopicView, refuseUnknownTopic } from '../../core/state/topic-view.ts';
 import { consumerGroupStep } from './consumer-group-steps.ts';
@@ -100,6 +102,14 @@ function tryAll(baseline: Baseline, steps: readonly LocatedStep[]): Result<null>
   return accepted(null);
 }
 
+/** The path of the declaration that brings the occupant. Another application's subscription comes with its topic. */
+function pathOf({ topics, consumerGroups }: ApplicationDeclaration, occupant: Occupant): string {
+  const group = consumerGroups.findIndex(({ name }) => 'group' in occupant && name === occupant.group);
+  if (group >= 0) return `application.consumerGroups.${group}`;
+  const topic = topics.findIndex(({ name }) => 'topic' in occupant && name === occupant.topic);
+  return topic >= 0 ? `application.topics.${topic}` : 'application';
+}
+
 /** Each removal would look through all applications, which cannot refuse it. So the trial leaves them out. */
 const tryRemovals = ({ state, usedBytes }: Baseline, dropped: readonly Step[]): Result<null> =>
   tryAll(
@@ -180,5 +190,8 @@ export function planApplication(
   if (declared.length === 0 && !isChange(head)) return dropped;
   const steps = [['application', head] as const, ...declared];
   const tried = tryAll(baseline, steps);
-  return tried.ok ? accepted([...steps.map(([, step]) => step), ...dropped.value]) : tried;
+  if (!tried.ok) return tried;
+  const commands = steps.flatMap(([, step]) => step.commands);
+  const named = checkBrokerNames(state, commands, (occupant) => pathOf(application, occupant));
+  return named.ok ? accepted([...steps.map(([, step]) => step), ...dropped.value]) : named;
 }

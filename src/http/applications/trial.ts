@@ -1,6 +1,6 @@
 /**
  * Runs commands through the real state machine on a copy of the state, so that a plan refuses whatever the
- * tier would refuse.
+ * tier would refuse. The caller checks the names at the brokers, with `checkBrokerNames`.
  */
 import type { Result } from '../../core/primitives/refusal.ts';
 import { type ShareBytes, StateBudget } from '../../core/state/budget.ts';
@@ -52,7 +52,7 @@ export class Trial {
     const level = checkLevel(command, this.#store.featureLevel);
     if (!level.ok) return level;
     const shape = checkCommand(command);
-    return shape.ok ? this.#budget.apply(command) : shape;
+    return shape.ok ? this.#budget.applyWithinBudget(command) : shape;
   }
 
   /**

@@ -5,6 +5,7 @@ import { RESTORE_COMMAND_TYPES, type RestoreCommand } from '../../backup/restore
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
+import { allowingCollisions } from '../../core/state/broker-names/collisions.ts';
 import { type Command, commandSchema } from '../../core/state/command.ts';
 import { type HttpListenerPorts, propose, readBarrier, serve, serveBody } from '../endpoint.ts';
 
@@ -55,7 +56,7 @@ export const restore = serveBody(ENDPOINTS.restore, async ({ body, by, ports }) 
         'This is not a valid step of a restore; use the `pollux tier restore` of the release that the nodes run.';
       return refused('invalidRequest', why, { field: `steps.${position}` });
     }
-    commands.push('by' in command ? { ...command, by } : command);
+    commands.push(allowingCollisions(ports.nodeApi.state(), 'by' in command ? { ...command, by } : command));
   }
   const results = await Promise.all(commands.map((command) => propose(ports, command)));
   return accepted({ refusals: results.map((result) => (result.ok ? null : result.refusal)) });

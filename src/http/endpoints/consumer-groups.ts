@@ -15,6 +15,7 @@ import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import { checkGroupReads } from '../../core/state/applications/grants.ts';
 import { checkMayCreate } from '../../core/state/applications/ownership.ts';
 import { resolveTopic } from '../../core/state/applications/topic-access.ts';
+import { checkBrokerNames } from '../../core/state/broker-names/collisions.ts';
 import type { ConsumerGroup, MetadataState } from '../../core/state/state.ts';
 import { CONSUMERS_LEVEL, GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
 import {
@@ -24,6 +25,7 @@ import {
 } from '../../core/state/tier/consumer-groups.ts';
 import type { PauseScope } from '../../core/streams/pauses.ts';
 import { inSlices, mapInSteps } from '../../platform/turns.ts';
+import { checkNamesOfChange } from '../applications/consents.ts';
 import {
   type HttpListenerPorts,
   propose,
@@ -135,18 +137,16 @@ export const consumerGroupAdd = serveBody(ENDPOINTS.consumerGroupAdd, async ({ q
   for (const checked of checks) if (!checked.ok) return checked;
   const known = await knownTopics(ports, query.cluster, topics);
   if (!known.ok) return known;
-  return proposeForSets(
-    ports,
-    {
-      type: 'consumerGroup.add',
-      cluster: clusterName(query.cluster),
-      name: consumerGroupName(name),
-      ...settings,
-      ...known.value,
-      ...(hasSettings(ports.nodeApi.state()) && { author: { by, wallMs: ports.clock.now().wallMs } }),
-    },
-    brokerSetsOf(state, query.cluster),
-  );
+  const command = {
+    type: 'consumerGroup.add',
+    cluster: clusterName(query.cluster),
+    name: consumerGroupName(name),
+    ...settings,
+    ...known.value,
+    ...(hasSettings(ports.nodeApi.state()) && { author: { by, wallMs: ports.clock.now().wallMs } }),
+  } as const;
+  const named = checkBrokerNames(ports.nodeApi.state(), [command]);
+  return named.ok ? proposeForSets(ports, command, brokerSetsOf(state, query.cluster)) : named;
 });
 
 type ChangeCall = {
@@ -176,7 +176,9 @@ export const consumerGroupChange = serveBody(ENDPOINTS.consumerGroupChange, asyn
     const granted = checkGroupReads(state, group, topic, principalOf(call.caller?.grant, 'own'));
     if (!granted.ok) return granted;
   }
-  return propose(call.ports, { type: 'consumerGroup.set', ...changeOf(call), ...settings, ...known.value });
+  const command = { type: 'consumerGroup.set', ...changeOf(call), ...settings, ...known.value } as const;
+  const named = await checkNamesOfChange(call.ports, call.caller, command);
+  return named.ok ? propose(call.ports, command) : named;
 });
 
 export const consumerGroupRemove = serve(ENDPOINTS.consumerGroupRemove, (call) => {

@@ -18,7 +18,9 @@ import type { Topic } from '../../core/state/state.ts';
 import { beginningOf, declaredQueuesOf, needsCut } from '../../core/state/tier/topic-changes.ts';
 import type { TopicView } from '../../core/state/topic-view.ts';
 import { requireTopicView } from '../../core/state/topic-view.ts';
-import { refuseWithoutConsent, topicsOnBrokers } from '../applications/consents.ts';
+import { knownTakeovers } from '../applications/adoptions.ts';
+import { checkNamesOfChange } from '../applications/consents.ts';
+import { takeoverText } from '../applications/existing-names.ts';
 import {
   type Caller,
   type HttpListenerPorts,
@@ -143,10 +145,8 @@ async function beginOnTopic({
   if (!possible.ok) return possible;
   const counted = await checkRecount(ports, command);
   if (!counted.ok) return counted;
-  const taken = caller?.grant.role === 'owner' ? await topicsOnBrokers(ports, [command]) : accepted([]);
-  if (!taken.ok) return taken;
-  if (taken.value.length > 0)
-    return refuseWithoutConsent([{ kind: 'adoptTopic', name: topic.name, approver: null }]);
+  const named = await checkNamesOfChange(ports, caller, command);
+  if (!named.ok) return named;
   const ofClosing = await checkClosingByMove(ports, command);
   if (!ofClosing.ok) return ofClosing;
   const ofMove = planOfMove(state, topic, to, body.unsafe);
@@ -155,6 +155,7 @@ async function beginOnTopic({
     ...(ofMove?.warnings ?? []),
     ...ofClosing.value,
     ...ofReplicas(command),
+    ...(await knownTakeovers(ports, state, topic.cluster, [command])).map(takeoverText),
     ...(await warningsOf(ports, topic, to)),
   ];
   const plan = { ...layouts, notes: ofMove?.notes ?? notesOf(topic, to), warnings };

@@ -9,6 +9,7 @@ import { accepted, type Result, refused } from '../../core/primitives/refusal.ts
 import { type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
 import { isWritable, routeOfTopic } from '../../core/routing/topic-route.ts';
 import { checkMayCreate } from '../../core/state/applications/ownership.ts';
+import { checkBrokerNames } from '../../core/state/broker-names/collisions.ts';
 import { setsMeantBy } from '../../core/state/rocketmq/broker-set-queries.ts';
 import { type DeclaredTopic, EVERY_TOPIC } from '../../core/state/rocketmq/broker-set-state.ts';
 import { declarationInForce } from '../../core/state/rocketmq/queue-changes.ts';
@@ -162,6 +163,8 @@ export const rocketmqTopicAdd = serveBody(
       } as const),
       topic: { ...topic, queues: queues.value },
     };
+    const named = checkBrokerNames(state, [command]);
+    if (!named.ok) return named;
     return proposeForSets(
       ports,
       command,

@@ -6,6 +6,7 @@ import { clusterName, keyParts, topicName } from '../../core/primitives/identifi
 import { pageOf } from '../../core/primitives/pages.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
 import { checkMayCreate } from '../../core/state/applications/ownership.ts';
+import { checkBrokerNames } from '../../core/state/broker-names/collisions.ts';
 import type { MetadataState, Topic } from '../../core/state/state.ts';
 import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
 import { declaredQueuesOf } from '../../core/state/tier/topic-changes.ts';
@@ -71,7 +72,9 @@ export const topicAdd = serveBody(ENDPOINTS.topicAdd, ({ query, body, ports }) =
     labels,
     ...(retention && { retention }),
   };
-  return propose(ports, { type: 'topic.add', topic }, 'topic');
+  const command = { type: 'topic.add', topic } as const;
+  const named = checkBrokerNames(ports.nodeApi.state(), [command]);
+  return named.ok ? propose(ports, command, 'topic') : named;
 });
 
 export const topicRemove = serve(ENDPOINTS.topicRemove, async ({ parameters, query, ports }) => {

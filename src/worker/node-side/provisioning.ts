@@ -1,5 +1,6 @@
 /** The parts of the state that the worker needs to create, open and close the topics that the SDK reaches. */
 import { isDeepStrictEqual } from 'node:util';
+import type { AlertFinding } from '../../core/alerts/board.ts';
 import type { GroupKey, GroupName } from '../../core/primitives/identifiers.ts';
 import { clusterName, groupName, topicName } from '../../core/primitives/identifiers.ts';
 import type { Result } from '../../core/primitives/refusal.ts';
@@ -12,6 +13,7 @@ import type { MetadataState, Topic } from '../../core/state/state.ts';
 import { GOVERNANCE_LEVEL, TOPICS_LEVEL } from '../../core/state/state-parts.ts';
 import type { TopicPlace } from '../../core/state/topic-view.ts';
 import { changeOfTopic, placeOn, refuseUnknownTopic } from '../../core/state/topic-view.ts';
+import { collisionAlerts } from '../../core/topics/collision-alerts.ts';
 import { type SdkReader, type SdkTopic, sdkTopicsAround } from '../../core/topics/sdk-topics.ts';
 import type { Side } from '../../core/topics/sides.ts';
 import { sideOf } from '../../core/topics/sides.ts';
@@ -58,6 +60,7 @@ export type ProvisioningCalls = {
    * reconciliation's task has passed one.
    */
   sdkTopics(set: GroupName, sdkReaders: readonly SdkReader[]): Promise<readonly SdkTopic[]>;
+  collisionAlerts(): Promise<readonly AlertFinding[]>;
 };
 
 /**
@@ -157,6 +160,7 @@ function taskOfTopic(state: MetadataState, topic: Topic, declared: readonly stri
 
 export const provisioningCalls = ({ nodeApi, catalog, current, inSlices }: NodeSide): ProvisioningCalls => ({
   sdkTopics: (set, sdkReaders) => inSlices(sdkTopicsAround(nodeApi.state(), set, sdkReaders)),
+  collisionAlerts: () => inSlices(collisionAlerts(nodeApi.state())),
   provisionPlan(sdkReaders) {
     const state = nodeApi.state();
     const wanted = new Map<string, string[]>();

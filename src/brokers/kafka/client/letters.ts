@@ -88,3 +88,12 @@ export function decodeLetter(stored: StoredRecord, topic: string): Letter | null
     cutFromBytes: numberOf(added[HEADERS.cutFrom]),
   };
 }
+
+/**
+ * Decodes a resent message, or returns null if it belongs to another topic. Unlike a dead letter, a record without the
+ * `pollux-topic` header belongs to no topic: no node has resent it, so it must not reach a handler.
+ */
+export function decodeResent(stored: StoredRecord, topic: string): Original | null {
+  if (!stored.headers.some(([name]) => name === HEADERS.topic)) return null;
+  return decodeLetter(stored, topic)?.original ?? null;
+}

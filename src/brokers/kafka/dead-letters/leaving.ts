@@ -3,7 +3,7 @@ import { EXTERNAL_LIMITS } from '../../port.ts';
 import type { AtPlace } from '../access.ts';
 import { committedOf } from '../client/coordinators.ts';
 import { isKafkaError, orThrow, type Partition } from '../client/kafka-client.ts';
-import { decodeLetter } from '../client/letters.ts';
+import { decodeResent } from '../client/letters.ts';
 import { resentGroup, resentTopic } from '../client/records.ts';
 import { logOf } from '../topic-log.ts';
 import { readLetters } from './read.ts';
@@ -41,7 +41,7 @@ async function hasUnreadCopies(
   let offset = Math.max(oldest, committed.get(0) ?? 0);
   for (let left = fetches; left > 0 && offset < end; left -= 1) {
     const { records, next } = await log.read(0, offset, EXTERNAL_LIMITS.kafkaFetchBytes);
-    if (records.some((record) => decodeLetter(record, place.topic) !== null)) return true;
+    if (records.some((record) => decodeResent(record, place.topic) !== null)) return true;
     offset = next;
   }
   return offset < end;

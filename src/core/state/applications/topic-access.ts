@@ -4,16 +4,10 @@
  * caller may do with the topic.
  */
 
-import { KAFKA_DEAD_LETTER_SUFFIX, KAFKA_RESENT_SUFFIX } from '../../primitives/broker-kinds.ts';
 import { groupName, keyParts } from '../../primitives/identifiers.ts';
 import { groupBy } from '../../primitives/lists.ts';
-import {
-  DEAD_LETTER_PREFIX,
-  isBehindProxies,
-  isReservedTopicName,
-  isSystemTopic,
-  RETRY_PREFIX,
-} from '../rocketmq/topic-queries.ts';
+import { NAMING } from '../broker-names/occupants.ts';
+import { isBehindProxies, isReservedTopicName, isSystemTopic } from '../rocketmq/topic-queries.ts';
 import type { MetadataState } from '../state.ts';
 import { findTopicView, type TopicView } from '../topic-view.ts';
 import type { Application, TopicGrants } from './application.ts';
@@ -48,13 +42,6 @@ export type TopicAccess =
   | { readonly kind: 'neverOwned' };
 
 export type ResolvedTopic = TopicView & { readonly access: TopicAccess };
-
-const KAFKA_SYSTEM_TOPICS: ReadonlySet<string> = new Set([
-  '__consumer_offsets',
-  '__transaction_state',
-  '__share_group_state',
-  '__remote_log_metadata',
-]);
 
 /**
  * Caches an index over one of the state's maps, and rebuilds it only when a value of that map has changed. The indexes
@@ -134,12 +121,10 @@ function clustersUsing(state: MetadataState, { places }: TopicView): Set<string>
  * underscore.
  */
 function groupsInName(state: MetadataState, topic: string): string[] {
-  if (topic.startsWith(DEAD_LETTER_PREFIX)) return [topic.slice(DEAD_LETTER_PREFIX.length)];
-  const rest = topic.slice(RETRY_PREFIX.length);
-  const separators = [...rest.matchAll(/[_+]/g)].filter(({ index }) =>
-    state.topicQueues.has(rest.slice(index + 1)),
-  );
-  return [rest, ...separators.map(({ index }) => rest.slice(0, index))];
+  return NAMING.rocketmq
+    .sourcesOf(topic)
+    .filter((source) => source.kind === 'consumerGroup' || state.topicQueues.has(source.topic))
+    .map(({ group }) => group);
 }
 
 function accessOfGroupTopic(state: MetadataState, topic: TopicView): TopicAccess {
@@ -148,9 +133,9 @@ function accessOfGroupTopic(state: MetadataState, topic: TopicView): TopicAccess
   for (const group of groupsInName(state, topic.name)) {
     const declaring = clusters.filter((cluster) => state.consumerGroups.has(`${cluster}/${group}`));
     for (const cluster of declaring) owners.add(ownerOfGroup(state, cluster, group));
-    const existsOnBrokers = [RETRY_PREFIX + group, DEAD_LETTER_PREFIX + group].some(
-      (name) => name !== topic.name && state.topicQueues.has(name),
-    );
+    const existsOnBrokers = NAMING.rocketmq
+      .ofConsumerGroup(group)
+      .some((name) => name !== topic.name && state.topicQueues.has(name));
     if (declaring.length === 0 && existsOnBrokers) owners.add(null);
   }
   const [only = null] = owners.size === 1 ? owners : [];
@@ -163,8 +148,7 @@ function accessOfGroupTopic(state: MetadataState, topic: TopicView): TopicAccess
  */
 function accessOnRocketmq(state: MetadataState, cluster: string, topic: TopicView): TopicAccess {
   const { name, record } = topic;
-  if (name.startsWith(RETRY_PREFIX) || name.startsWith(DEAD_LETTER_PREFIX))
-    return accessOfGroupTopic(state, topic);
+  if (NAMING.rocketmq.sourcesOf(name).length > 0) return accessOfGroupTopic(state, topic);
   if (record === 'topic' ? isReservedTopicName(name) : isSystemTopic(state, name)) return { kind: 'system' };
   const claims = claimsTo(state, name);
   if (claims.length === 0) return { kind: 'neverOwned' };
@@ -195,14 +179,13 @@ const claimIn = (state: MetadataState, cluster: string, name: string): Claim | u
   );
 
 function accessOnKafka(state: MetadataState, cluster: string, name: string): TopicAccess {
-  if (KAFKA_SYSTEM_TOPICS.has(name)) return { kind: 'system' };
-  // An application's claim counts even for a consumer group's topics of dead letters and resent messages. pollux
-  // creates those topics together with the group, so only an operator can have given one of them to an application.
+  if (NAMING.kafka.isSystem(name)) return { kind: 'system' };
+  // An application's claim counts even for a consumer group's topics of dead letters and resent messages. If the
+  // group is another application's, that is a collision, which raises an alert but must not lock the topic's owner out.
   const claim = claimIn(state, cluster, name);
   if (claim !== undefined) return claim;
-  const suffix = [KAFKA_DEAD_LETTER_SUFFIX, KAFKA_RESENT_SUFFIX].find((one) => name.endsWith(one));
-  const group = suffix === undefined ? null : name.slice(0, -suffix.length);
-  return group !== null && state.consumerGroups.has(`${cluster}/${group}`)
+  const group = NAMING.kafka.sourcesOf(name)[0]?.group;
+  return group !== undefined && state.consumerGroups.has(`${cluster}/${group}`)
     ? { kind: 'ofConsumerGroup', application: ownerOfGroup(state, cluster, group) }
     : { kind: 'neverOwned' };
 }

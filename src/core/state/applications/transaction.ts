@@ -74,7 +74,15 @@ const applyCommandSchema: z.ZodType = z.discriminatedUnion('type', [
 const transactionSchema = z.strictObject({
   type: z.literal('application.transaction'),
   commands: z.array(applyCommandSchema as z.ZodType<ApplyCommand>),
+  /** Set by a restore, which has to bring back the backup's declarations even if their names collide at a broker. */
+  allowsCollisions: z.literal(true).optional(),
 });
+
+/** The feature level from which the state refuses declarations whose names collide at a broker. */
+export const BROKER_NAMES_LEVEL = 10;
+
+export const isApplyCommand = (command: { readonly type: string }): command is ApplyCommand =>
+  APPLY_COMMAND_TYPES.some((type) => type === command.type);
 
 /** Stops at the first refusal. `StateBudget`, which keeps the journal, then rolls back the commands before it. */
 function transact(store: MutableMetadata, { commands }: Replicated<typeof transactionSchema>): Result<null> {
@@ -96,5 +104,8 @@ export const isRolledBack = ({ kind }: Change, featureLevel: number): boolean =>
   featureLevel >= FULL_ROLLBACK_LEVEL || kind === 'field';
 
 export const TRANSACTION_COMMANDS = [
-  commandRule(transactionSchema, transact, 'routes', { command: APPLY_LEVEL }),
+  commandRule(transactionSchema, transact, 'routes', {
+    command: APPLY_LEVEL,
+    fields: { allowsCollisions: BROKER_NAMES_LEVEL },
+  }),
 ] as const;

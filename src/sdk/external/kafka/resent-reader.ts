@@ -8,7 +8,7 @@
  * is missing.
  */
 import { type KafkaClient, orThrow } from '../../../brokers/kafka/client/kafka-client.ts';
-import { decodeLetter, type Original } from '../../../brokers/kafka/client/letters.ts';
+import { decodeResent, type Original } from '../../../brokers/kafka/client/letters.ts';
 import { fetchRecords, listOffsets } from '../../../brokers/kafka/client/partitions.ts';
 import { resentGroup, resentTopic } from '../../../brokers/kafka/client/records.ts';
 import { pauseMs } from '../../../core/primitives/instant.ts';
@@ -58,16 +58,16 @@ export class ResentReader {
 
   /**
    * Takes up to `count` resent messages. It skips those of the consumer group's other topics, which have readers of
-   * their own.
+   * their own, and records that another program has written.
    */
   take(count: number): Resent[] {
     const resent: Resent[] = [];
     while (resent.length < count) {
       const [taken] = this.#reader?.take(1) ?? [];
       if (taken === undefined) break;
-      const letter = decodeLetter(taken.record, this.#place.topic);
-      if (letter === null) taken.acknowledge();
-      else resent.push({ taken, original: letter.original });
+      const original = decodeResent(taken.record, this.#place.topic);
+      if (original === null) taken.acknowledge();
+      else resent.push({ taken, original });
     }
     return resent;
   }

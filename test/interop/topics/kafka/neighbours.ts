@@ -101,11 +101,15 @@ async function keptLetters({ ground, topic }: Stage): Promise<void> {
   const retentionOf = (group: string) => java('configure', `${group}.dead-letters`, 'retention.ms');
   assert.equal(await retentionOf(topic), '-1');
   await java('create', 'chosen.dead-letters', 1, 3, 'retention.ms=86400000');
-  await java('create', 'released.dead-letters', 1, 3);
-  for (const group of ['chosen', 'released'])
+  await java('create', 'foreign.dead-letters', 1, 3);
+  const inherited = await retentionOf('foreign');
+  // pollux 0.2 created its dead-letter topics with this size limit, and without a retention.
+  await java('create', 'released.dead-letters', 1, 3, 'max.message.bytes=2097152');
+  for (const group of ['chosen', 'foreign', 'released'])
     await ground.pollux(`consumer-group add ${group} --topic ${topic}`);
   await eventually('the default retention is lifted', async () => (await retentionOf('released')) === '-1');
   assert.equal(await retentionOf('chosen'), '86400000');
+  assert.equal(await retentionOf('foreign'), inherited);
 }
 
 async function undeclared({ ground, admin, topic, java }: Stage): Promise<void> {
