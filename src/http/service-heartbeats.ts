@@ -1,4 +1,4 @@
-/** Takes the heartbeats that Alibaba Sentinel clients send to their dashboard, and records each new host. */
+/** Takes the heartbeats that Alibaba Sentinel clients send to their dashboard, records each new host, and has its rules sent. */
 import { isIP } from 'node:net';
 import { z } from 'zod';
 import { DEFAULT_CLUSTER } from '../core/primitives/command-line.ts';
@@ -60,7 +60,9 @@ export async function takeHeartbeat(
       { field: 'app' },
     );
   }
-  return isUnchanged
-    ? accepted(null)
-    : propose(ports, { type: 'serviceHost.add', host: { address, application, hostname } });
+  const host = { address, application, hostname };
+  const recorded = isUnchanged ? accepted(null) : await propose(ports, { type: 'serviceHost.add', host });
+  // A node that is cut off may know outdated rules, with which it would undo the leader's.
+  if (recorded.ok && nodeApi.isCurrent()) await ports.governance.view('serviceHeartbeat', host);
+  return recorded;
 }

@@ -3,7 +3,7 @@
 import type { KafkaForecast } from '../contract/what-if.ts';
 import type { NotificationViews } from '../core/applications/notices.ts';
 import type { ReportViews } from '../core/applications/report/views.ts';
-import type { ServiceViews } from '../core/applications/services/traffic.ts';
+import type { HeartbeatViews, ServiceViews } from '../core/applications/services/traffic.ts';
 import type { BrokerAnswer, MoveAsk } from '../core/leader/rocketmq-port.ts';
 import type { GroupKey } from '../core/primitives/identifiers.ts';
 import type { Result } from '../core/primitives/refusal.ts';
@@ -50,6 +50,7 @@ export type Views = NotificationViews &
   InventoryViews &
   MessageViews &
   DetailViews &
+  HeartbeatViews &
   ServiceViews;
 
 export type ViewQuery<Name extends keyof Views> = Parameters<Views[Name]>[0];

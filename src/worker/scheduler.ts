@@ -4,6 +4,7 @@ import { rocketmqProcedure } from '../brokers/rocketmq/queue-change.ts';
 import { StreamsProcedure } from '../brokers/streams/changes/procedure.ts';
 import { MAINTENANCE_TIMING } from '../brokers/streams/limits.ts';
 import { streamMaintenance } from '../brokers/streams/maintenance.ts';
+import { RuleHistory } from '../core/applications/services/rule-history.ts';
 import { ownershipOf } from '../core/state/applications/ownership.ts';
 import { BrokerSets } from './broker-sets.ts';
 import { QueueChangeDriver } from './changes/driver.ts';
@@ -72,7 +73,9 @@ export class Scheduler {
     const inspection = new Inspection(ports, flows, external);
     const report = new Reporter(ports, flows, inspection);
     const notifier = new Notifier(ports);
-    const traffic = new TrafficReader(ports);
+    const ruleHistory = new RuleHistory();
+    const rules = new RulePusher(ports, ruleHistory);
+    const traffic = new TrafficReader(ports, ruleHistory);
     this.#ports = ports;
     this.#streams = streams;
     this.readings = readings;
@@ -108,7 +111,7 @@ export class Scheduler {
       new WriteStops(ports, flows),
       new HookReports(ports),
       new CollisionWatch(ports),
-      new RulePusher(ports),
+      rules,
       traffic,
       external,
     ];
@@ -119,6 +122,7 @@ export class Scheduler {
       ...inspection.views,
       ...report.views,
       ...notifier.views,
+      ...rules.views,
       ...traffic.views,
       ...external.views,
       ...messageViews(ports),

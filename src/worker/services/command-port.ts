@@ -2,7 +2,7 @@
 import { request } from 'node:http';
 import { z } from 'zod';
 import { SERVICE_LIMITS } from '../../core/applications/services/limits.ts';
-import { isSameRules, type SentinelRules } from '../../core/applications/services/sentinel-rules.ts';
+import type { RuleType, SentinelRules } from '../../core/applications/services/sentinel-rules.ts';
 import { type MetricLine, parseMetricLines } from '../../core/applications/services/traffic.ts';
 import { splitAddress } from '../../core/primitives/address.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
@@ -11,8 +11,6 @@ import type { AddressFilter } from '../../net/inbound/address-ranges.ts';
 
 const rulesSchema = z.array(z.record(z.string(), z.unknown()));
 const basicInfoSchema = z.object({ machine: z.string() });
-
-type RuleType = keyof SentinelRules;
 
 export class CommandPort {
   readonly #host: ServiceHost;
@@ -23,35 +21,25 @@ export class CommandPort {
     this.#isAllowed = isAllowed;
   }
 
-  /** The kinds of rules in which the host differs. */
-  async differences(wanted: SentinelRules): Promise<Result<RuleType[]>> {
-    const differing: RuleType[] = [];
-    for (const type of ['flow', 'degrade'] as const) {
-      const held = await this.#read(`/getRules?type=${type}`, rulesSchema);
-      if (!held.ok) return held;
-      if (!isSameRules(wanted[type], held.value)) differing.push(type);
-    }
-    return accepted(differing);
+  async rules(): Promise<Result<SentinelRules>> {
+    const flow = await this.#read('/getRules?type=flow', rulesSchema);
+    if (!flow.ok) return flow;
+    const degrade = await this.#read('/getRules?type=degrade', rulesSchema);
+    return degrade.ok ? accepted({ flow: flow.value, degrade: degrade.value }) : degrade;
   }
 
-  /**
-   * Sends only the rules that differ, because a client that loads rules restarts their warm-up. Returns true if any
-   * rules were sent.
-   */
-  async align(wanted: SentinelRules): Promise<Result<boolean>> {
-    const differing = await this.differences(wanted);
-    if (!differing.ok) return differing;
-    if (differing.value.length === 0) return accepted(false);
+  /** Replaces the host's rules of these types, unless another machine or pod answers at its address. */
+  async setRules(wanted: SentinelRules, types: readonly RuleType[]): Promise<Result<null>> {
     const about = await this.#read('/basicInfo', basicInfoSchema);
     if (!about.ok) return about;
     if (about.value.machine !== this.#host.hostname) return this.#failed('belongs to another machine now');
-    for (const type of differing.value) {
+    for (const type of types) {
       // Encode the rules twice, because the Sentinel client URL-decodes this field twice.
       const data = encodeURIComponent(encodeURIComponent(JSON.stringify(wanted[type])));
       const answer = await this.#call('/setRules', `type=${type}&data=${data}`);
       if (!answer.ok) return answer;
     }
-    return accepted(true);
+    return accepted(null);
   }
 
   async metrics(fromWallMs: number): Promise<Result<MetricLine[]>> {

@@ -4,6 +4,12 @@
  */
 import pLimit from 'p-limit';
 import { SERVICE_LIMITS } from '../../core/applications/services/limits.ts';
+import {
+  differingTypes,
+  holdsRulesOf,
+  type RuleHistory,
+  unrecognisedText,
+} from '../../core/applications/services/rule-history.ts';
 import { sentinelRulesOf } from '../../core/applications/services/sentinel-rules.ts';
 import { type HostTraffic, type ServiceViews, trafficOf } from '../../core/applications/services/traffic.ts';
 import type { Service, ServiceHost } from '../../core/state/applications/service.ts';
@@ -16,11 +22,13 @@ type Kept = { traffic: HostTraffic; askedMs: number; fetching: Promise<void> | n
 export class TrafficReader implements Feature {
   readonly views: ServiceViews;
   readonly #ports: FeaturePorts;
+  readonly #history: RuleHistory;
   readonly #inTurn = pLimit(SERVICE_LIMITS.callsAtOnce);
   readonly #kept = new Map<string, Kept>();
 
-  constructor(ports: FeaturePorts) {
+  constructor(ports: FeaturePorts, history: RuleHistory) {
     this.#ports = ports;
+    this.#history = history;
     this.views = {
       serviceTraffic: async (query) => {
         const { service = {} } =
@@ -77,15 +85,21 @@ export class TrafficReader implements Feature {
     const fromWallMs = clock.now().wallMs - SERVICE_LIMITS.windowMs;
     const recent = before.lines.filter(({ wallMs }) => wallMs >= fromWallMs);
     const nextWallMs = (recent.at(-1)?.wallMs ?? fromWallMs) + 1_000;
-    const differing = await port.differences(sentinelRulesOf(service));
-    const added = differing.ok ? await port.metrics(nextWallMs) : differing;
+    const held = await port.rules();
+    if (!held.ok) return { ...before, state: 'unreachable', problem: held.refusal.message, lines: recent };
+    const isCurrent = differingTypes(sentinelRulesOf(service), held.value).length === 0;
+    const versions = this.#history.update(this.#ports.applications().all).get(host.application);
+    // The calls of another program must not count as the service's.
+    if (!isCurrent && versions !== undefined && !holdsRulesOf(versions, held.value))
+      return { ...before, state: 'outdated', problem: unrecognisedText(host.address), lines: recent };
+    const added = await port.metrics(nextWallMs);
     if (!added.ok) return { ...before, state: 'unreachable', problem: added.refusal.message, lines: recent };
     const lines = [...recent, ...added.value.filter(({ wallMs }) => wallMs >= nextWallMs)].slice(
       -SERVICE_LIMITS.linesPerHost,
     );
     return {
       ...before,
-      state: differing.ok && differing.value.length === 0 ? 'current' : 'outdated',
+      state: isCurrent ? 'current' : 'outdated',
       problem: null,
       lines,
     };

@@ -6,7 +6,11 @@ export const SERVICE_LIMITS = {
   callsAtOnce: 32,
   callTimeoutMs: 2_000,
   answerBytes: 1024 * 1024,
-  /** A host that has not answered for this long is forgotten, until its next heartbeat. */
+  /** A heartbeat shows whose an address is for this long. A successor needs longer to start at that address. */
+  heartbeatProvesMs: 1_000,
+  /** The earlier versions of a service's rules by which a node recognises the service's hosts. */
+  earlierRules: 8,
+  /** A host that has not answered with the service's rules for this long is forgotten, until its next heartbeat. */
   forgetAfterMs: 600_000,
   /** The time of which calls are shown. They are fetched only while somebody looks, and at most every `trafficEveryMs`. */
   windowMs: 120_000,

@@ -3,7 +3,9 @@ import { FLOW_BEHAVIOURS } from '../../primitives/applications.ts';
 import type { Breaker, FlowRule, Service } from '../../state/applications/service.ts';
 
 export type SentinelRule = Readonly<Record<string, unknown>>;
-export type SentinelRules = Readonly<Record<'flow' | 'degrade', readonly SentinelRule[]>>;
+export const RULE_TYPES = ['flow', 'degrade'] as const;
+export type RuleType = (typeof RULE_TYPES)[number];
+export type SentinelRules = Readonly<Record<RuleType, readonly SentinelRule[]>>;
 
 const FLOW_GRADE_QPS = 1;
 const BREAKER_GRADES = { slowShare: 0, errorShare: 1, errors: 2 } as const;

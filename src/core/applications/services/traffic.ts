@@ -1,5 +1,5 @@
 /** Turns the metric lines of a service's hosts into what `GET /v1/services/NAME/traffic` answers. */
-import type { Service } from '../../state/applications/service.ts';
+import type { Service, ServiceHost } from '../../state/applications/service.ts';
 import { SLOW_MS } from '../../streams/session-messages.ts';
 import { SERVICE_LIMITS } from './limits.ts';
 
@@ -82,3 +82,6 @@ export function trafficOf(service: Service, hosts: readonly HostTraffic[], query
 }
 
 export type ServiceViews = { serviceTraffic(query: TrafficQuery): Promise<ReturnType<typeof trafficOf>> };
+
+/** Has the worker send the service's rules to a host whose heartbeat has just arrived. It does not wait for the host. */
+export type HeartbeatViews = { serviceHeartbeat(host: ServiceHost): void };

@@ -20,7 +20,7 @@ const CURVE = { target: 900, seconds: 10 } as const;
 /** The last line that the service has printed of each kind. */
 type Service = { readonly printed: Map<string, readonly number[]>; kill(): void };
 
-function startService({ tier, directory }: Ground, host: Host, jars: Jars): Service {
+function startService({ directory }: Ground, host: Host, jars: Jars, nodeUrl: string): Service {
   const line = javaLine({
     jars,
     version: SENTINEL.artifact,
@@ -31,7 +31,7 @@ function startService({ tier, directory }: Ground, host: Host, jars: Jars): Serv
     home: join(directory, NAME),
     properties: {
       'project.name': NAME,
-      'csp.sentinel.dashboard.server': tier.urls.map((url) => new URL(url).host).join(),
+      'csp.sentinel.dashboard.server': new URL(nodeUrl).host,
       'csp.sentinel.heartbeat.client.ip': host.address,
     },
   });
@@ -105,10 +105,10 @@ export async function tryServices(ground: Ground): Promise<Check[]> {
   await apply(ground, NAME, { service: rules });
   const jars = await findSentinelJars();
   const host = await sites.host('idc-a', NAME);
-  let service = startService(ground, host, jars);
+  const dying = await tier.leader();
+  let service = startService(ground, host, jars, dying.httpUrl);
   const browser = await startBrowser('198.18.*');
   try {
-    const dying = await tier.leader();
     const survivor = tier.nodes.find((node) => node !== dying) ?? dying;
     const { page, mishaps } = await openTab(browser, `${survivor.httpUrl}/#/applications/default/${NAME}`);
     const checks = [
@@ -122,13 +122,15 @@ export async function tryServices(ground: Ground): Promise<Check[]> {
     );
     await page.screenshot({ path: join(ground.directory, 'service.png'), fullPage: true });
     service.kill();
+    service = startService(ground, host, jars, dying.httpUrl);
+    checks.push(await obeys('it has that rule again after its restart', service, 20));
     await dying.kill();
-    service = startService(ground, host, jars);
-    checks.push(
-      await obeys('it has that rule again after its restart, with the leading node dead', service, 20),
-    );
     await setInConsole(page, tier.token, 70);
-    const last = await obeys('it obeys the next change while that node is dead', service, 70);
+    const last = await obeys(
+      'it obeys the next change while the node that takes its heartbeats is dead',
+      service,
+      70,
+    );
     return [...checks, { ...last, wrong: [...last.wrong, ...mishaps] }];
   } finally {
     service.kill();
