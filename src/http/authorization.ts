@@ -19,6 +19,7 @@ import {
   rolesText,
 } from '../core/access/roles.ts';
 import { TokenBarrier } from '../core/node/token-barrier.ts';
+import { PROXIED_STREAM_MS } from '../core/primitives/console-limits.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import { type PermittedTopic, permit } from '../core/state/applications/grants.ts';
@@ -121,8 +122,11 @@ export class Authorization {
   }
 
   /** Whether an admitted stream may stay open: its token may have been revoked, or may have expired. */
-  isStillAdmitted(permission: Permission, head: RequestHead): boolean {
-    return this.isOpen(permission) || this.#tokenOf(head).ok;
+  isStillAdmitted(permission: Permission, head: RequestHead, openMs: number): boolean {
+    if (this.isOpen(permission)) return true;
+    const token = this.#tokenOf(head);
+    // A proxy's login has no stored token, and so no hash.
+    return token.ok && (token.value.sha256 !== '' || openMs < PROXIED_STREAM_MS);
   }
 
   /** Calls `work` with the caller and the topic that was checked, in the same turn of the event loop that validated the token. */

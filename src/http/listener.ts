@@ -174,8 +174,10 @@ const STREAM_CHECK_MS = 1_000;
 
 function endWithToken(authorization: Authorization, permission: Permission, response: ServerResponse): void {
   if (authorization.isOpen(permission) || response.destroyed) return;
+  let openMs = 0;
   const timer = setInterval(() => {
-    if (!authorization.isStillAdmitted(permission, response.req)) response.destroy();
+    openMs += STREAM_CHECK_MS;
+    if (!authorization.isStillAdmitted(permission, response.req, openMs)) response.destroy();
   }, STREAM_CHECK_MS).unref();
   response.once('close', () => clearInterval(timer));
 }

@@ -5,8 +5,10 @@ import { once } from 'node:events';
 import { get, type IncomingMessage } from 'node:http';
 import { afterEach, test } from 'node:test';
 import { ENDPOINTS } from '../../src/contract/endpoints.ts';
+import { PROXIED_STREAM_MS } from '../../src/core/primitives/console-limits.ts';
 import { accepted } from '../../src/core/primitives/refusal.ts';
 import { provenSessionId, SESSION_SECRET_HEADER } from '../../src/core/streams/session-proof.ts';
+import { Authorization } from '../../src/http/authorization.ts';
 import { type HttpListenerPorts, OPEN_ACCESS } from '../../src/http/endpoint.ts';
 import { PULSE_LIMITS } from '../../src/http/pulse/limits.ts';
 import { reportOf } from '../core/sessions/fixture.ts';
@@ -142,6 +144,28 @@ test('a user of 150 groups gets the role of one whose name has commas', async ()
   assert.equal(await roleOf('cn=sre,ou=staff'), 'operator');
   for (const group of ['cn=sre,ou=guests', 'cn=sre,ou=staff-2', 'xcn=sre,ou=staff'])
     assert.equal(await roleOf(group), undefined, group);
+});
+
+test("the stream of a login proxy's user ends, so that the proxy checks the login again", () => {
+  const loginProxy = {
+    isTrusted: () => true,
+    userHeader: 'x-user',
+    groupsHeader: 'x-groups',
+    roles: [{ group: 'sre', role: 'operator', scope: [] } as const],
+    origins: [],
+  };
+  const authorization = new Authorization({
+    nodeApi: fakeNode(),
+    clock: { now: () => ({ monotonicMs: 0, wallMs: 0 }) },
+    guard: roomyGuard(),
+    access: { ...OPEN_ACCESS, readsNeedToken: true, loginProxy },
+  });
+  const staysOpen = (headers: Record<string, string>) =>
+    [PROXIED_STREAM_MS - 1, PROXIED_STREAM_MS].map((openMs) =>
+      authorization.isStillAdmitted('read', { headers, socket: {} }, openMs),
+    );
+  assert.deepEqual(staysOpen({ 'x-user': 'ann', 'x-groups': 'sre' }), [true, false]);
+  assert.deepEqual(staysOpen({ authorization: `Bearer ${TOKEN}` }), [true, true]);
 });
 
 test('a token keeps its role when it is rotated, and expires', async () => {

@@ -7,6 +7,7 @@ import { batch } from '@preact/signals';
 import type { ErrorAnswer } from '../../contract/errors.ts';
 import type { PulseEvent, PulseFrame } from '../../contract/pulse.ts';
 import { unreachable } from '../../core/primitives/assert.ts';
+import { PROXIED_STREAM_MS } from '../../core/primitives/console-limits.ts';
 import { PAGE_LIMITS } from '../limits.ts';
 import { isNews, storyOfElection, storyOfRecord } from '../story.ts';
 import { trafficOf, withFrame } from '../traffic.ts';
@@ -74,6 +75,7 @@ class Stream {
 
   start(): void {
     document.addEventListener('visibilitychange', () => this.#open());
+    setInterval(() => this.#open(), PROXIED_STREAM_MS - PAGE_LIMITS.silenceMs);
     // This also opens the first stream, because a subscriber is called at once.
     token.subscribe(() => this.#open());
   }
