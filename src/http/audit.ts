@@ -5,6 +5,7 @@ import { ENDPOINTS, type EndpointName } from '../contract/endpoints.ts';
 import { type Actor, type AuditedAction, auditedName, auditedPath } from '../core/access/audit.ts';
 import type { Permission } from '../core/access/roles.ts';
 import { mayHaveTakenEffect, type Refusal } from '../core/primitives/refusal.ts';
+import { DEAD_LETTERS_PER_REQUEST } from '../core/streams/dead-letters.ts';
 import type { Caller, Outcome } from './endpoint.ts';
 import { parseQueryText } from './routes.ts';
 import { isPlanRequest } from './scopes.ts';
@@ -50,6 +51,9 @@ const NAMING_FIELDS = [
   'topics',
   'remove.topics',
   'remove.consumerGroups',
+  'id',
+  'position',
+  'ids',
 ];
 
 export const actorOf = (caller: Caller | null, address = ''): Actor => ({
@@ -70,7 +74,9 @@ const NAMES_PER_FIELD = 10;
 function namingText(path: string, value: unknown): string[] {
   const names = new Set([value].flat().filter((one) => typeof one === 'string' || typeof one === 'boolean'));
   if (names.size === 0) return [];
-  const shown = [...names].slice(0, NAMES_PER_FIELD).map((name) => auditedName(String(name)));
+  // Every id is logged, because a dropped dead letter leaves no other trace.
+  const most = path === 'ids' ? DEAD_LETTERS_PER_REQUEST : NAMES_PER_FIELD;
+  const shown = [...names].slice(0, most).map((name) => auditedName(String(name)));
   const rest = names.size - shown.length;
   return [`${path}=${shown.join(',')}${rest > 0 ? ` (and ${rest} more)` : ''}`];
 }

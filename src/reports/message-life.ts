@@ -19,7 +19,8 @@ export const NOT_FOUND_TEXT =
 
 export const NO_DELAYED_TEXT = 'No such delayed message is waiting. One that was due has joined its queue.';
 
-export function sentText({ application, host }: MessageLife): string {
+export function sentText({ application, host, content }: MessageLife): string {
+  if (host === null && content === null) return 'by a producer that is not shown';
   if (host === null) return 'by a producer that is not known';
   return application === null ? `from ${host}; its application is not known` : `by ${application} on ${host}`;
 }

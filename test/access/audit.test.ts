@@ -68,3 +68,17 @@ test('a search says whose contents it has shown', async (t) => {
   ]);
   assert.deepEqual(await linesOf(platform, 'spy-owner', path, {}), [`${path} | done | showed no contents`]);
 });
+
+test('a line names the message that is cancelled, and every letter that is dropped', async (t) => {
+  const platform = await openPlatform(t);
+  const ids = Array.from(
+    { length: 200 },
+    (_, offset) => `a-cluster-with-a-long-name:1700000000000-${offset}`,
+  );
+  const drop = '/v1/dead-letters/owned-on-kafka/bank-consumers/drop';
+  const [dropped = ''] = await linesOf(platform, 'bank-owner', drop, { ids });
+  assert.ok(dropped.startsWith(`${drop} ids=${ids} |`), dropped);
+  const cancel = '/v1/topics/owned-on-kafka/delayed-messages/cancel';
+  const message = { id: 'm-1', group: 'orders-a', queue: 0, position: '7' };
+  assert.match(String(await linesOf(platform, 'bank-owner', cancel, message)), / id=m-1 position=7 /);
+});

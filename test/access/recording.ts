@@ -22,8 +22,8 @@ export type Effect =
   | { readonly kind: 'change'; readonly request: ClientRequest };
 
 /**
- * The marker that the mocks return as every message key and hot key, so that a test can see which topic an answer
- * reveals.
+ * The marker that the mocks return as every message key, hot key and stock producer, so that a test can see which topic
+ * an answer reveals.
  */
 const contentsOf = (topic: string): string => `<contents of ${topic}>`;
 
@@ -59,7 +59,9 @@ function recordingBroker(effects: Effect[]): Partial<TopicBroker> {
     forget: (of) => ofGroup(of, false),
     oldestLeft: async () => accepted([]),
     async look(place) {
-      const life = { ...place, id: 'x', deliveries: [], content: { key: contentsOf(place.topic) } };
+      const key = contentsOf(place.topic);
+      const producer = place.kind === 'rocketmq' && { application: key, host: key };
+      const life = { ...place, ...producer, id: 'x', deliveries: [], content: { key } };
       return accepted({ lives: [life as unknown as MessageLife], at: null });
     },
   };

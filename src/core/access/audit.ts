@@ -22,9 +22,9 @@ export type AuditEntry = Actor & AuditedAction;
 
 /**
  * The length limits of an audit line's target. Each name is truncated separately, so that a long name cannot push
- * another name out of the line.
+ * another name out of the line. A line has room for all ids of a request, unless it is a denial, which anybody can cause.
  */
-const TARGET_CHARACTERS = { perName: 256, inAll: 8_192 } as const;
+const TARGET_CHARACTERS = { perName: 256, inAll: 32_768, ofDenial: 8_192 } as const;
 
 /** Formats a name from a request for the audit log. A name that could be mistaken for several words is quoted. */
 export function auditedName(name: string): string {
@@ -79,10 +79,11 @@ export function auditLogOf({ write, after }: Ports): (entry: AuditEntry) => void
   };
   return (entry) => {
     if (entry.outcome === 'denied' && !hasLineLeft(entry)) return;
+    const characters = entry.outcome === 'denied' ? TARGET_CHARACTERS.ofDenial : TARGET_CHARACTERS.inAll;
     write({
       event: 'audit',
       ...entry,
-      ...(entry.target && { target: entry.target.slice(0, TARGET_CHARACTERS.inAll) }),
+      ...(entry.target && { target: entry.target.slice(0, characters) }),
     });
   };
 }

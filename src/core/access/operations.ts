@@ -67,7 +67,8 @@ export const SENTINEL_OPERATIONS: Table = {
 };
 
 /**
- * By the name of the request in `rocketmq/wire/codes.ts`. An election that designates a master needs `operate`.
+ * By the name of the request in `rocketmq/wire/codes.ts`. An election that designates a master needs `operate`, and
+ * `shareRates` needs `register` if it names a broker.
  */
 export const ROCKETMQ_OPERATIONS = {
   getKvConfig: 'discover',

@@ -4,12 +4,13 @@ export const ROLES = ['reader', 'client', 'broker', 'owner', 'operator', 'admin'
 export type Role = (typeof ROLES)[number];
 
 export const ROLE_MEANINGS: Readonly<Record<Role, string>> = {
-  reader: 'read everything except secrets and messages, and ask for plans',
+  reader: "read the tier's state without secrets and messages, and ask for plans",
   client: 'look up routes, and produce and consume as the applications in its scope',
   broker: 'send heartbeats for the broker groups in its scope',
-  owner: 'read, and manage the applications in its scope with their topics, consumer groups and dead letters',
+  owner:
+    'do what a reader and a client may, and manage the applications in its scope with their topics, consumer groups and dead letters',
   operator:
-    'manage brokers, topics and drills, but not tokens, nodes or passwords; with a scope, only move and tune those broker groups',
+    'read messages, and manage brokers, topics and drills, but not tokens, nodes or passwords; with a scope, only do what a reader may, and move and tune those broker groups',
   admin: 'do everything',
 };
 
@@ -60,7 +61,7 @@ const RULES = {
   },
   plan: { meaning: 'ask for the plan of a change', roles: READERS, anonymous: 'never' },
   search: {
-    meaning: 'find messages, and see the contents of those that it owns',
+    meaning: 'find messages, and see their contents in the topics that it may read',
     roles: READERS,
     anonymous: 'never',
   },

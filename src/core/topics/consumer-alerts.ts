@@ -62,17 +62,24 @@ function noReaderText(place: Place, queues: readonly SampledQueue[], losses: rea
     : `${head} The group has ${counted(group.members.length, 'member')}. To see how they share the queues, run: ${planCommand(place)}`;
 }
 
-const subscriptionsText = ({ report }: Member): string =>
+/** Every reader sees alerts, but may not see filters. So a filter is shown by its number among the group's `filters`. */
+const subscriptionsText = ({ report }: Member, filters: readonly string[]): string =>
   (report?.subscriptions ?? [])
     .filter(({ topic }) => !topic.startsWith(RETRY_PREFIX))
-    .map(({ topic, expression }) => `${topic} (${expression})`)
+    .map(({ topic, expression }) =>
+      filters.includes(expression) ? `${topic} (filter ${filters.indexOf(expression) + 1})` : topic,
+    )
     .sort()
     .join(' and ') || 'nothing';
 
 function differenceText({ name, members }: JoinedGroup): string | null {
+  const expressions = members.flatMap(
+    ({ report }) => report?.subscriptions.map((one) => one.expression) ?? [],
+  );
+  const filters = [...new Set(expressions)].filter((expression) => expression !== '*');
   const bySubscriptions = new Map<string, string[]>();
   for (const member of members)
-    if (member.report !== null) pushTo(bySubscriptions, subscriptionsText(member), member.clientId);
+    if (member.report !== null) pushTo(bySubscriptions, subscriptionsText(member, filters), member.clientId);
   if (bySubscriptions.size < 2) return null;
   const kinds = [...bySubscriptions].map(
     ([text, [first, ...others]]) =>

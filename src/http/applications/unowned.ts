@@ -92,11 +92,13 @@ export function withUsers(
   found: Unowned,
   inventories: ReadonlyMap<string, Inventory>,
   sessions: readonly ClientRow[],
+  seesStockWriters: (cluster: string, topic: string) => boolean,
 ): Unowned {
   const writers = new Map<string, string[]>();
   const readers = new Map<string, string[]>();
   for (const [cluster, inventory] of inventories) {
-    for (const [topic, names] of inventory.writers ?? []) writers.set(`${cluster}/${topic}`, [...names]);
+    for (const [topic, names] of inventory.writers ?? [])
+      if (seesStockWriters(cluster, topic)) writers.set(`${cluster}/${topic}`, [...names]);
     for (const { name, topics } of inventory.consumerGroups)
       for (const topic of topics) pushTo(readers, `${cluster}/${topic}`, name);
   }

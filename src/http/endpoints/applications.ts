@@ -12,6 +12,7 @@ import type { Application } from '../../core/state/applications/application.ts';
 import { approvedGrantsOf } from '../../core/state/applications/approved-grants.ts';
 import { requireApplication } from '../../core/state/applications/commands.ts';
 import type { Owned } from '../../core/state/applications/ownership.ts';
+import { accessOfName } from '../../core/state/applications/topic-access.ts';
 import { findConsumerGroup } from '../../core/state/queries.ts';
 import type { Inventory } from '../../core/topics/inventory.ts';
 import { inSlices } from '../../platform/turns.ts';
@@ -28,6 +29,7 @@ import { callerField, requestFor, type WaitingRequest } from '../applications/st
 import { unownedOf, withUsers } from '../applications/unowned.ts';
 import { type Caller, type HttpListenerPorts, propose, serve, serveBody } from '../endpoint.ts';
 import { checkFields, checkScope } from '../scopes.ts';
+import { seesClients } from './details.ts';
 import { brokerSetsOf } from './rocketmq-groups.ts';
 import { listClients } from './sessions.ts';
 import { inCluster } from './topics.ts';
@@ -196,7 +198,7 @@ export const applicationApply = serveBody(ENDPOINTS.applicationApply, async (cal
   return { ok: true, value, audited: { outcome: 'done', reason: `left as request ${request.id}` } };
 });
 
-export const unownedList = serve(ENDPOINTS.unownedList, async ({ query, ports }) => {
+export const unownedList = serve(ENDPOINTS.unownedList, async ({ query, caller, ports }) => {
   const state = ports.nodeApi.state();
   const members = [
     ...state.groups.values(),
@@ -216,7 +218,10 @@ export const unownedList = serve(ENDPOINTS.unownedList, async ({ query, ports })
   const problems = [...new Set([...inventories.values()].flatMap((one) => one.problems))];
   const found = await inSlices(unownedOf(state, inventories));
   const sessions = ports.nodeApi.isCurrent() ? await listClients(ports, query) : null;
-  return accepted({ ...withUsers(found, inventories, sessions?.ok ? sessions.value.clients : []), problems });
+  const clients = sessions?.ok ? sessions.value.clients : [];
+  const seesStockWriters = (cluster: string, topic: string): boolean =>
+    seesClients(ports, caller, accessOfName(ports.nodeApi.state(), cluster, topic));
+  return accepted({ ...withUsers(found, inventories, clients, seesStockWriters), problems });
 });
 
 export const applicationPolicySet = serveBody(ENDPOINTS.applicationPolicySet, ({ body, by, ports }) =>

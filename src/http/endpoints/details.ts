@@ -10,20 +10,24 @@ import { groupName } from '../../core/primitives/identifiers.ts';
 import { sortedBy } from '../../core/primitives/lists.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { seesContents } from '../../core/state/applications/grants.ts';
-import { type ResolvedTopic, resolveTopic } from '../../core/state/applications/topic-access.ts';
+import { resolveTopic, type TopicAccess } from '../../core/state/applications/topic-access.ts';
 import { refuseUnknownTopic } from '../../core/state/topic-view.ts';
 import { type MemberDetails, withoutFilters, withoutProducers } from '../../core/topics/details.ts';
 import { type Caller, type HttpListenerPorts, serve } from '../endpoint.ts';
 import { askBrokers, askForMessages } from './messages.ts';
 import { listClients } from './sessions.ts';
 
-const mayRead = ({ nodeApi }: HttpListenerPorts, caller: Caller | null, { access }: ResolvedTopic): boolean =>
-  !nodeApi.state().enforcesGrants || seesContents(access, principalOf(caller?.grant, 'own'));
+/** Whether the caller may see a topic's stock producers, and the filters of its consumers. */
+export const seesClients = (
+  { nodeApi }: HttpListenerPorts,
+  caller: Caller | null,
+  access: TopicAccess | null,
+): boolean => !nodeApi.state().enforcesGrants || seesContents(access, principalOf(caller?.grant, 'own'));
 
 export const topicDetails = serve(ENDPOINTS.topicDetails, async ({ topic, caller, ports }) => {
   if (!topic.ok) return topic;
   const details = await askForMessages(ports, 'topicDetails', { places: topic.value.places });
-  return !details.ok || mayRead(ports, caller, topic.value)
+  return !details.ok || seesClients(ports, caller, topic.value.access)
     ? details
     : accepted(withoutProducers(details.value));
 });
@@ -76,7 +80,7 @@ export async function detailsOfFlow(
   const places = topic.places.filter(({ group }) => flow.queues.some((queue) => queue.group === group));
   const details = await askForMessages(ports, 'consumerDetails', { places, consumerGroup });
   if (!details.ok) return details;
-  const permitted = mayRead(ports, caller, topic) ? details.value : withoutFilters(details.value);
+  const permitted = seesClients(ports, caller, topic.access) ? details.value : withoutFilters(details.value);
   return accepted(await withOtherMembers(ports, flow, permitted));
 }
 

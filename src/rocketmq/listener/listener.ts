@@ -61,7 +61,7 @@ import {
 } from './commands/routes.ts';
 import { addWritePermission, deleteTopic, registerTopic, wipeWritePermission } from './commands/topics.ts';
 import { foreignProtocolOf, type RocketmqListenerOptions, type RocketmqListenerPorts } from './ports.ts';
-import { checkSignature, PERMISSION_OF_CODE } from './signatures.ts';
+import { checkSignature, permissionOf } from './signatures.ts';
 
 /** The request handlers, by request code. Any other code is answered as not supported. */
 export const COMMANDS: ReadonlyMap<number, ListenerCommand> = new Map(
@@ -126,7 +126,7 @@ function refusalOf(
   const { signatures, self } = listener.options;
   const busy = (why: string): Promise<Answer> =>
     guard.rates.pause().then(() => failure(RESPONSE.systemBusy, why));
-  const listed = PERMISSION_OF_CODE.get(request.code) ?? 'administer';
+  const listed = permissionOf(request);
   const excess = guard.rates.takeForAddress(host, listed === 'register' ? 'broker' : 'client');
   if (excess !== null) return busy(excess);
   const command = COMMANDS.get(request.code);

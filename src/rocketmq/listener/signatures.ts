@@ -6,7 +6,7 @@ import { accepted, type Result, refused } from '../../core/primitives/refusal.ts
 import { REQUEST } from '../wire/codes.ts';
 import type { RemotingCommand } from '../wire/remoting-command.ts';
 import { ACCESS_KEY_FIELD, SIGNATURE_FIELD, signatureOf } from '../wire/signature.ts';
-import { ZONE_FIELDS } from './names.ts';
+import { textIn, ZONE_FIELDS } from './names.ts';
 import type { SignatureSettings } from './ports.ts';
 
 /** The permission of each request, by its code. */
@@ -16,6 +16,12 @@ export const PERMISSION_OF_CODE: ReadonlyMap<number, Permission> = new Map(
     permission,
   ]),
 );
+
+/** The permission of a request. One for shares of rate limits is a broker's report if it names a broker. */
+export const permissionOf = ({ code, fields }: RemotingCommand): Permission =>
+  code === REQUEST.shareRates && textIn(fields, 'broker') !== ''
+    ? 'register'
+    : (PERMISSION_OF_CODE.get(code) ?? 'administer');
 
 function isSignedWith({ fields, body }: RemotingCommand, secretKey: string): boolean {
   const presented = Buffer.from(fields.get(SIGNATURE_FIELD) ?? '');

@@ -166,13 +166,15 @@ class Search {
 
   /**
    * Removes the contents for a caller who may not read the topic. The reason of a failed delivery may quote the
-   * message, so it is removed too, unless the caller owns that consumer group.
+   * message, so it is removed too, unless the caller owns that consumer group. The producer is withheld as in a
+   * topic's details, except on Streams, where it is a client of the SDK that every reader can list.
    */
   #withoutContents(life: MessageLife): MessageLife {
     const deliveries = life.deliveries.map((one) =>
       this.#ownsGroup(life.cluster, one.consumerGroup) ? one : { ...one, reason: null },
     );
-    return { ...life, deliveries, content: null };
+    const producer = life.kind === 'streams' ? {} : { application: null, host: null };
+    return { ...life, ...producer, deliveries, content: null };
   }
 }
 

@@ -303,6 +303,9 @@ test('RocketMQ', async (t) => {
       `${name} changed on its way`,
     );
   }
+  const asBroker = { broker: '127.0.0.1:10911' };
+  assert.ok(await isRefused(REQUEST.shareRates, 'client', secretOf('client'), asBroker));
+  assert.ok(!(await isRefused(REQUEST.shareRates, 'broker', secretOf('broker'), asBroker)));
   assert.ok(
     await isRefused(REQUEST.controllerElectMaster, 'broker', secretOf('broker'), { designateElect: 'true' }),
   );

@@ -67,7 +67,7 @@ test('a queue with two readers is an alert that names both', () => {
 
 test('differing subscriptions are one alert for the group', () => {
   const members = [ONE, member('two', IDC_B, [BROKER_B], 'paid')];
-  assertAlert(() => ({ members }), 'subscriptionsDiffer', /one to orders \(\*\), two to orders \(paid\)/);
+  assertAlert(() => ({ members }), 'subscriptionsDiffer', /one to orders, two to orders \(filter 1\)/);
 });
 
 test("members that carry far more than the other IDC's are an alert, unless traffic is light", () => {

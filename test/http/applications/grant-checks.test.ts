@@ -76,3 +76,14 @@ test('a grant to an unknown application gets a warning with its likely cause', a
   assert.equal(output.match(/Warning/g)?.length, 3);
   assert.match(output, /"Stock".*Did you mean stock\?\n.*does not reach live\/bank.*\n.*"later"/);
 });
+
+test('the list of unowned topics shows their stock producers only to operators', async () => {
+  const { node, admin, user, views } = await openTeams();
+  // Without a current state, the node does not ask the leader for the SDK's producers.
+  node.isCurrent = () => false;
+  const writers = new Map([['old-live', ['10.1.0.7']]]);
+  views.set('inventory', { consumerGroups: [], undeclaredTopics: [], problems: [], writers });
+  const line = ['application', 'unowned', '--cluster', 'live'];
+  assert.match(await succeeded(admin.pollux(...line)), /10\.1\.0\.7/);
+  assert.doesNotMatch(await succeeded(user('rita', [], 'reader').pollux(...line)), /10\.1\.0\.7/);
+});
