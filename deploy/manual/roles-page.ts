@@ -9,6 +9,7 @@ import {
   type Role,
   SCOPE_KINDS,
 } from '../../src/core/access/roles.ts';
+import { GROUP_OPERATOR_FIELDS } from '../../src/http/scope-fields.ts';
 import { code, pageTitle, table } from './markdown.ts';
 
 type Operation = readonly [name: string, permission: Permission];
@@ -19,6 +20,8 @@ const WITHOUT_TOKEN = { always: 'yes', whileReadsAreOpen: 'if reads are open', n
 function cell(role: Role, permission: Permission): string {
   const { roles, isScoped } = PERMISSIONS[permission];
   if (!roles.includes(role)) return '';
+  // An operator's scope lists broker groups, so it includes no application.
+  if (isScoped && role === 'operator' && permission !== 'operate') return 'without a scope';
   return isScoped && role in SCOPE_KINDS ? 'in scope' : 'yes';
 }
 
@@ -54,6 +57,12 @@ function httpOperations(): Operation[] {
   ];
 }
 
+const groupOperatorOperations = (): string =>
+  Object.entries(ENDPOINTS)
+    .filter(([name]) => name in GROUP_OPERATOR_FIELDS)
+    .map(([, { method, path }]) => `- ${code(`${method} ${path}`)}\n`)
+    .join('');
+
 export const rolesPage = (): string =>
   [
     pageTitle('Roles', 'the table of operations'),
@@ -63,10 +72,14 @@ export const rolesPage = (): string =>
       ROLES.map((role) => [code(role), ROLE_MEANINGS[role]]),
     ),
     matrix(),
+    'What needs no token is open to every role. For `use` and `join`, a scope also covers the topics for which its applications have\n[a grant](../guides/applications.md#grants). Some answers [show more](../guides/backlogs.md#who-may-see-what) to those who may read a topic.\n',
     '## HTTP\n',
     'The plans of adding or adopting servers need as much as the change itself, because they make a node log in at a server that the\ncaller names.\n',
     byPermission(httpOperations()),
+    'An operator without a scope has `operate` in the whole tier. One with a scope has only these operations, for its broker groups\nand without `unsafe`:\n',
+    groupOperatorOperations(),
     '## Sentinel\n',
+    'Here `operate` needs a token without a scope.\n',
     byPermission(
       Object.entries(SENTINEL_OPERATIONS).map(([name, permission]) => [
         name.replace('|', ' ').toUpperCase(),
@@ -74,6 +87,6 @@ export const rolesPage = (): string =>
       ]),
     ),
     '## RocketMQ\n',
-    'These apply to the accounts of `rocketmq.signatures`. An election that designates a master needs `operate`.\n',
+    'These apply to the accounts of `rocketmq.signatures`, for the callers that its `requiredFor` lists. Other requests need no account.\nAn election that designates a master needs `operate`, and\n`shareRates` needs `register` if it names a broker. Unless brokers have to sign, `registerTopicInNamesrv` needs `operate`\nif it does not come from the host of a registered broker.\n',
     byPermission(Object.entries(ROCKETMQ_OPERATIONS)),
   ].join('\n');
