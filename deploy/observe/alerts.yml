@@ -86,7 +86,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: >-
-            {{ $labels.group }}{{ $labels.broker_set }}
+            {{ or $labels.group $labels.broker_set $labels.job }}
             {{- with $labels.server }}, server {{ . }}{{ end }}
             {{- with $labels.topic }}, topic {{ . }}{{ end }}
             {{- with printf "pollux_alert_info{job=%q, name=%q}" $labels.job $labels.name | query }}:

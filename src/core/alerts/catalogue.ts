@@ -53,6 +53,15 @@ export const ALERTS = {
       'Check the power and the network of the IDC. Meanwhile act on the critical alerts that are listed beneath this one, which name the groups that take no writes.',
     page: 'guides/failures.md#an-idc-is-lost-idclost',
   },
+  idcsPartitioned: {
+    severity: 'critical',
+    impact: 'Clients cannot use the masters in the other IDC',
+    subjects: ['idc'],
+    meaning: "Two IDCs run, but their nodes cannot reach each other's servers",
+    remedy: 'Repair the line between the IDCs. If it is up, check its load and its MTU. Restart nothing.',
+    page: 'guides/failures.md#the-link-between-the-idcs-is-cut',
+    recheckMs: 8_000,
+  },
 
   // Masters and failovers.
   unprovable: {

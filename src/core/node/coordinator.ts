@@ -48,6 +48,7 @@ import { type CoordinatorRequest, handleRequest } from './client-requests.ts';
 import { Discovery } from './discovery.ts';
 import { DiskPace } from './disk-pace.ts';
 import { EvidenceSharing, SHARE_INTERVAL_MS } from './evidence-sharing.ts';
+import { IdcPartitionWatch } from './idc-partition.ts';
 import { createLeaderFeatures, type LeaderFeatures } from './leader-features.ts';
 import { LostIdcWatch } from './lost-idcs.ts';
 import type { NodeComparison } from './node-comparison.ts';
@@ -105,6 +106,7 @@ export class Coordinator {
   readonly #nodes: NodeWatch;
   readonly #servers: ServerWatch;
   readonly #lostIdcs: LostIdcWatch;
+  readonly #partition: IdcPartitionWatch;
   readonly #sharing: EvidenceSharing;
   readonly #sweep = new GroupSweep<GroupKey, { readonly group: GroupKey }>();
   #lastSweepMs = Number.NEGATIVE_INFINITY;
@@ -133,6 +135,7 @@ export class Coordinator {
     this.#nodes = new NodeWatch(this.#context, restartedMs, this.disk);
     this.#servers = new ServerWatch(this.#context);
     this.#lostIdcs = new LostIdcWatch(this.#context, this);
+    this.#partition = new IdcPartitionWatch(this.#context, this);
     this.#sharing = new EvidenceSharing(this.#context, (now) => this.#nodes.nextReport(now));
     this.discovery = new Discovery(this.#context);
     this.#relay = new Relay(this.#context);
@@ -203,6 +206,7 @@ export class Coordinator {
     else if (this.#toRenew.size > 0) this.#renewTargets(now);
     this.#updateLostSites(now);
     this.#lostIdcs.tick(now);
+    this.#partition.tick(now);
     for (const done of this.#context.dispatcher.expire(now.monotonicMs)) this.#onControlDone(done, now);
     for (const feature of this.#features.all) feature.tick?.(now, isCurrent);
     if (now.monotonicMs - this.#lastSweepMs >= SWEEP_INTERVAL_MS) {

@@ -36,7 +36,7 @@ const GROUPS_PER_TICK = 32;
 const REGISTERED = { everyMs: 10_000, keptMs: 30_000 } as const;
 const GROUPS_NAMED = 3;
 
-type HealthViews = {
+export type HealthViews = {
   nodeHealth(now: Instant): NodesView;
   figures(now: Instant): GroupFigures;
 };

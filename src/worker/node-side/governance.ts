@@ -233,7 +233,7 @@ export class Governance implements GovernancePort {
 
   /**
    * Starts the leader's worker if it has work to do. A follower's worker starts only when a request or a shared result
-   * needs it.
+   * needs it, or if the operators have a webhook.
    */
   #watchWorker(): void {
     const state = this.#ports.nodeApi.state();

@@ -7,6 +7,7 @@ import { must } from '../../../../src/core/primitives/assert.ts';
 import { eventually } from '../../../support/eventually.ts';
 import { long } from '../../../support/long.ts';
 import { startReceiver } from '../../../support/webhook-receiver.ts';
+import { progress } from '../../progress.ts';
 import { CLIENT_IDC, type GroundPlanner, type RocketmqGround } from '../ground.ts';
 import { pollux } from '../near/ground.ts';
 import type { Findings, Row } from '../row.ts';
@@ -17,8 +18,8 @@ const SET = 'set-a';
 /** Producers compress larger bodies. */
 const BODY_BYTES = 4_000;
 /** Each producer sends again after a timeout of 3 s, so together they write at least twice what the line carries. */
-const PRODUCERS = Array.from({ length: 24 }, (_, at) => `load-${at}`);
-const LINE_KILOBITS = 128;
+const PRODUCERS = Array.from({ length: 12 }, (_, at) => `load-${at}`);
+const LINE_KILOBITS = 64;
 const SEND_INTERVAL_MS = 1_000;
 /** For this time, the lasting fault must cause no further page and no further change of the sync state set. */
 const STEADY_MS = 20_000;
@@ -57,6 +58,7 @@ async function timed(
 ): Promise<void> {
   const fromMs = Date.now();
   await eventually(what, look);
+  progress(what);
   findings.figure(`${what} after`, Date.now() - fromMs, 'ms');
 }
 
@@ -78,6 +80,7 @@ async function onNarrowLine(
   const beganMs = Date.now();
   for (const name of PRODUCERS) await agent.ask('produce', name, SET, SEND_INTERVAL_MS);
   await eventually('the producers send', () => sendsSince(on, beganMs).acknowledged > 2 * PRODUCERS.length);
+  progress('the line becomes narrow');
   await on.sites.narrow(must(on.brokers[1], 'the set has two brokers').name, LINE_KILOBITS);
   try {
     await watch();
@@ -111,7 +114,7 @@ async function pagesOnce(on: RocketmqGround, findings: Findings, name: string): 
       .map(({ type, data }) => `${type} ${data.name}`)
       .join();
   await timed(findings, 'paged', () => heard() !== '');
-  findings.progress(String(pages().at(-1)?.data['message']));
+  progress(String(pages().at(-1)?.data['message']));
   const pagedMs = Date.now();
   await sleep(STEADY_MS);
   findings.figure('sends since the page', JSON.stringify(sendsSince(on, pagedMs)));

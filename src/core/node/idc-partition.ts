@@ -1,0 +1,124 @@
+/**
+ * Raises `idcsPartitioned` when two IDCs run, but cannot reach each other. Their groups may go on taking writes, so no
+ * other critical alert says that the clients of one IDC have lost the masters in the other. The nodes of an IDC stand in
+ * for its clients. Followers time the partition too, because it usually moves the leadership.
+ */
+import { type AlertFinding, isNamed } from '../alerts/board.ts';
+import { aboutIdc } from '../alerts/subject.ts';
+import type { Context } from '../leader/context.ts';
+import type { SiteName } from '../primitives/identifiers.ts';
+import type { Instant } from '../primitives/instant.ts';
+import { firstNames } from '../primitives/lists.ts';
+import { masterOf } from '../state/queries.ts';
+import { masterBrokerOf } from '../state/rocketmq/broker-set-queries.ts';
+import { idcsOf } from '../state/rotations/report-queries.ts';
+import { stateOfIdc } from '../state/site-moves/drill-queries.ts';
+import type { MetadataState } from '../state/state.ts';
+import type { HealthViews } from './lost-idcs.ts';
+import type { NodeHealth } from './node-health.ts';
+import { SERVER_KINDS, type ServerKind, serverReach } from './server-reach.ts';
+
+const CHECK_EVERY_MS = 1_000;
+/** A pair's score rises with each check that finds it cut, and falls with each other. So one stray answer clears nothing. */
+const SCORE = { raises: 7, clears: 3 } as const;
+const GROUPS_NAMED = 3;
+
+type Pair = readonly [SiteName, SiteName];
+
+type PairWatch = {
+  score: number;
+  /** The kinds of server that a node has reached across the line. A firewall may always keep the nodes from the others. */
+  readonly crossed: Set<ServerKind>;
+};
+
+function partitionMessage({ groups, brokerSets }: MetadataState, [one, other]: Pair): string {
+  const cutOff = (clients: SiteName, masters: SiteName): string[] => {
+    const keys = [
+      ...[...groups.values()].filter((group) => masterOf(group)?.site === masters),
+      ...[...brokerSets.values()].filter((set) => masterBrokerOf(set)?.site === masters),
+    ].map(({ key }) => key);
+    return keys.length === 0 ? [] : [`Out of reach from ${clients}: ${firstNames(keys, GROUPS_NAMED)}.`];
+  };
+  return [
+    `${one} and ${other} both run, but their nodes get no answer from the servers of the other IDC.`,
+    ...cutOff(one, other),
+    ...cutOff(other, one),
+    'Repair the line between the IDCs; if it is up, check its load and its MTU. Restart nothing.',
+  ].join(' ');
+}
+
+export class IdcPartitionWatch {
+  readonly #context: Context;
+  readonly #views: HealthViews;
+  /** One entry for each pair of IDCs. */
+  readonly #watches = new Map<string, PairWatch>();
+  #checkedMs = -Infinity;
+
+  constructor(context: Context, views: HealthViews) {
+    this.#context = context;
+    this.#views = views;
+  }
+
+  tick(now: Instant): void {
+    if (now.monotonicMs - this.#checkedMs < CHECK_EVERY_MS) return;
+    this.#checkedMs = now.monotonicMs;
+    const { alerts, state } = this.#context;
+    const { nodes } = this.#views.nodeHealth(now);
+    if (nodes.some((node) => node.state === 'unknown')) return;
+    // An evacuated IDC may be disconnected on purpose.
+    const idcs = idcsOf(state()).filter((idc) => stateOfIdc(state(), idc) !== 'drained');
+    const pairs = idcs.flatMap((one, at) => idcs.slice(at + 1).map((other): Pair => [one, other]));
+    const cut = pairs.filter((pair) => this.#isPartitioned(pair, nodes, now));
+    if (!this.#context.leads(now)) return;
+    const findings = cut.map(
+      (pair): AlertFinding => ({
+        name: 'idcsPartitioned',
+        subject: aboutIdc(pair[0]),
+        message: partitionMessage(state(), pair),
+      }),
+    );
+    alerts.setAll((alert) => isNamed(alert, 'idcsPartitioned'), findings, now);
+  }
+
+  #isPartitioned(pair: Pair, nodes: readonly NodeHealth[], now: Instant): boolean {
+    const watch = this.#watches.get(pair.join()) ?? { score: 0, crossed: new Set() };
+    this.#watches.set(pair.join(), watch);
+    const isRaised = this.#context.alerts.find('idcsPartitioned', aboutIdc(pair[0])) !== null;
+    const running = nodes.filter(({ site, state }) => pair.includes(site) && state !== 'silent');
+    const bothRun = pair.every((idc) => running.some(({ site }) => site === idc));
+    const areNodesCut = running.some(({ site, unheard }) =>
+      running.some((other) => other.site !== site && unheard.includes(other.node)),
+    );
+    const cutKinds = SERVER_KINDS.filter((kind) => {
+      const unreached = this.#unreachedIdcs(kind, pair, running, now);
+      if (unreached === null) watch.crossed.add(kind);
+      if (unreached === null || !(isRaised || watch.crossed.has(kind))) return false;
+      // One node's own fault must not page, so a second sign is needed. Missing heartbeats are a weak one: after a
+      // repair, a broker may take long to connect again.
+      return areNodesCut ? unreached.size > 0 : kind === 'redis' && unreached.size === pair.length;
+    });
+    const step = bothRun && cutKinds.length > 0 ? 1 : -1;
+    watch.score = Math.max(0, Math.min(SCORE.raises, watch.score + step));
+    return isRaised ? watch.score > SCORE.clears : watch.score === SCORE.raises;
+  }
+
+  /** The IDCs with a running server that the other IDC's nodes do not reach. Null if any server is reached across the line. */
+  #unreachedIdcs(
+    kind: ServerKind,
+    pair: Pair,
+    running: readonly NodeHealth[],
+    now: Instant,
+  ): Set<SiteName> | null {
+    const context = this.#context;
+    const unreached = new Set<SiteName>();
+    for (const { site, byNode } of serverReach(context, this.#views.figures(now), kind, now)) {
+      if (site === null || !pair.includes(site)) continue;
+      const across = running.flatMap((one) => (one.site === site ? [] : (byNode.get(one.node) ?? [])));
+      if (across.includes(true)) return null;
+      // If this node gets no reports from the server's own IDC, it has to assume that the server runs.
+      const hasLocalReport = running.some((one) => one.site === site && byNode.has(one.node));
+      if (across.length > 0 && (!hasLocalReport || [...byNode.values()].includes(true))) unreached.add(site);
+    }
+    return unreached;
+  }
+}
