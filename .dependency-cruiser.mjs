@@ -101,6 +101,7 @@ const mayImport = {
   'src/backup': [
     ...core('primitives', 'state', 'node'),
     '^src/core/raft/types',
+    '^src/contract/backup',
     '^src/platform/disk-log/durable-names',
     ...npm('zod'),
     node,

@@ -2,7 +2,7 @@
  * Makes a tier of one node from the log of the last survivor. The lost nodes may have committed more, even failovers, so
  * the survivor's state is treated as a backup: it is restored into a new tier, whose terms and epochs begin above all that
  * the lost one can have reached, and which asks the servers who their masters are. The new tier's id keeps out lost nodes
- * that come back.
+ * that come back, and its rank makes them stop.
  */
 import { AppliedState } from '../core/node/applied-state.ts';
 import type { NodeName } from '../core/primitives/identifiers.ts';
@@ -12,6 +12,7 @@ import type { RaftSnapshot, RestoredLog } from '../core/raft/types.ts';
 import { createMetadata, markApplied } from '../core/state/apply.ts';
 import { restoreSnapshot, writeSnapshot } from '../core/state/snapshot.ts';
 import type { MetadataState, MutableMetadata, TierMember } from '../core/state/state.ts';
+import { FEATURE_LEVEL } from '../core/state/state-parts.ts';
 import { addChange, addRecord } from '../core/state/tier/history.ts';
 import { MEMBERS_LEVEL } from '../core/state/tier/members.ts';
 import { lowestTerm } from '../core/state/tier/restore.ts';
@@ -33,6 +34,10 @@ export type Recovery = {
   readonly snapshot: RaftSnapshot;
   readonly epoch: number;
   readonly lost: readonly NodeName[];
+  /** The nodes of the tier that is replaced, the survivor included. */
+  readonly formerMembers: readonly TierMember[];
+  /** Whether the recovery also finishes an upgrade. */
+  readonly raisesFeatureLevel: boolean;
   /** The survivor's last entry. Whatever the lost nodes committed after it is missing. */
   readonly lastIndex: number;
   /** The entries that the survivor did not know to be committed. They are kept, because they may have been. */
@@ -93,7 +98,8 @@ export function planRecovery(log: RestoredLog, terms: RecoveryTerms): Result<Rec
     tierId: newTierId,
     sites: held.sites,
     tokens: held.tokens,
-    featureLevel: held.featureLevel,
+    // The only node runs this release, and an older feature level could not store the tier's predecessors.
+    featureLevel: FEATURE_LEVEL,
     members: new Map([[self, { name: self, site: member.site, ...configured, sinceIndex: 0 }]]),
     appliedIndex: held.appliedIndex,
   };
@@ -116,6 +122,8 @@ export function planRecovery(log: RestoredLog, terms: RecoveryTerms): Result<Rec
     snapshot: { index: next.appliedIndex, term, data: encoded(next) },
     epoch: next.restoredEpoch,
     lost,
+    formerMembers: [...held.members.values()],
+    raisesFeatureLevel: held.featureLevel < FEATURE_LEVEL,
     lastIndex: held.appliedIndex,
     unconfirmed: held.appliedIndex - Math.max(log.hardState.commitIndex, log.snapshot?.index ?? 0),
     newestWallMs: newest,

@@ -35,15 +35,10 @@ import { CONSUMERS_LEVEL } from '../core/state/state-parts.ts';
 import { broadcastingPatch } from '../core/state/tier/consumer-groups.ts';
 import { patchTo } from '../core/state/tier/patches.ts';
 import { lowestTerm } from '../core/state/tier/restore.ts';
+import { epochByClock, predecessorsAfter } from '../core/state/tier/succession.ts';
+import { SUCCESSION_LEVEL } from '../core/state/tier/succession-state.ts';
 import { withChangeBegunAnew } from '../core/state/tier/topic-changes.ts';
 import type { Backup } from './backup-file.ts';
-
-/**
- * A restore starts epochs at the number of seconds since this date. No group fails over once a second, so
- * that number exceeds every epoch of the lost tier, and of an earlier restore of the same backup. Adding a
- * constant to the backup's epochs could not guarantee that. The numbers last until 2088.
- */
-const EPOCH_ORIGIN_WALL_MS = Date.UTC(2025, 0, 1);
 
 /** The commands that a restore may contain. None of them removes anything, adds a token or names a master. */
 export const RESTORE_COMMAND_TYPES = [
@@ -165,6 +160,7 @@ function* groups(sides: Sides): Generator<Item> {
     const present = held.groups.get(key);
     // Only a change of these two needs feature level 9.
     const isRelabelled = present?.owner !== owner || !isDeepStrictEqual(present.labels, labels);
+    const master = held.featureLevel >= SUCCESSION_LEVEL ? group.master : null;
     const add: RestoreCommand = {
       type: 'group.add',
       key,
@@ -185,7 +181,7 @@ function* groups(sides: Sides): Generator<Item> {
       })),
       preferredMaster: null,
       recordId: `restore-${randomUUID().slice(0, 13)}`,
-      ...(watchOnly ? {} : { restored: epochRecordsOf(group) }),
+      ...(watchOnly ? {} : { restored: { ...epochRecordsOf(group), ...(master !== null && { master }) } }),
       ...(group.asFound === undefined ? {} : { asFound: group.asFound }),
       ...(group.access && { access: group.access }),
       ...(group.fromSentinels && { fromSentinels: group.fromSentinels }),
@@ -670,7 +666,7 @@ function planTakeover(
       `The clock of ${tier.header.node} says ${tier.header.takenAt}, and the backup is of ${header.takenAt}. New epochs are derived from the clock: correct it, or give the first epoch with --epoch.`,
     );
   }
-  const first = options.epoch ?? Math.floor((author.wallMs - EPOCH_ORIGIN_WALL_MS) / 1_000);
+  const first = options.epoch ?? epochByClock(author.wallMs);
   const highest = Math.max(state.restoredEpoch, ...[...state.groups.values()].map(highestEpoch));
   if (first <= highest) {
     return refused(
@@ -679,7 +675,15 @@ function planTakeover(
     );
   }
   const detail = `restored from the backup of tier ${header.tierId} of ${header.takenAt}, above epoch ${first}`;
-  const command: RestoreCommand = { type: 'restore.begin', epoch: epoch(first), detail, ...author };
+  const command: RestoreCommand = {
+    type: 'restore.begin',
+    epoch: epoch(first),
+    ...(tier.state.featureLevel >= SUCCESSION_LEVEL && {
+      predecessors: predecessorsAfter(tier.state, state),
+    }),
+    detail,
+    ...author,
+  };
   const tried = tryOn(tier.state, command);
   return tried.ok
     ? accepted({ command, epoch: tier.state.restoredEpoch, term: lowestTerm(tier.state) })

@@ -8,6 +8,7 @@ import { mkdir, readdir, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { NodeApi } from '../core/node/node-api.ts';
+import type { NodeFinding } from '../core/node/node-health.ts';
 import { messageOf } from '../core/primitives/error-message.ts';
 import { backupChunks, storeBackup, UNFINISHED } from './backup-file.ts';
 
@@ -33,6 +34,8 @@ export class BackupSchedule {
   readonly #closing = new AbortController();
   readonly #running: Promise<void>;
   #newestWallMs: number | null = null;
+  /** Why the last attempt has failed; null if it has not. */
+  #failure: string | null = null;
 
   constructor(schedule: Schedule, ports: SchedulePorts) {
     this.#schedule = schedule;
@@ -47,6 +50,17 @@ export class BackupSchedule {
     return this.#running;
   }
 
+  /** The alert about a failed backup. It lasts until a backup is written. */
+  findings(): readonly NodeFinding[] {
+    if (this.#failure === null) return [];
+    const { node } = this.#ports.nodeApi.status();
+    const newest = this.#newestWallMs
+      ? `Its newest backup is of ${new Date(this.#newestWallMs).toISOString()}`
+      : 'It knows of no earlier backup of this tier';
+    const message = `${node} cannot write its scheduled backup into ${this.#schedule.directory}: ${this.#failure}. ${newest}. Repair that directory, and meanwhile run: pollux tier backup FILE`;
+    return [{ node, name: 'backupFails', message }];
+  }
+
   async #run(): Promise<void> {
     const { signal } = this.#closing;
     const { directory, intervalSeconds } = this.#schedule;
@@ -55,7 +69,8 @@ export class BackupSchedule {
       try {
         await this.#takeWhenDue();
       } catch (error) {
-        const message = `the backup into ${directory} failed: ${messageOf(error)}`;
+        this.#failure = messageOf(error);
+        const message = `the backup into ${directory} failed: ${this.#failure}`;
         this.#ports.logger.error({ event: 'backup.failed' }, message);
         pauseMs = Math.min(RETRY_MS, intervalSeconds * 1_000);
       }
@@ -77,19 +92,24 @@ export class BackupSchedule {
     const wallMs = this.#ports.wallMs();
     // Use the absolute difference, so that a clock that was set back does not suspend backups. A node that is cut off
     // from the majority skips the backup, because its state no longer changes.
-    if (Math.abs(wallMs - this.#newestWallMs) < intervalSeconds * 1_000 || !nodeApi.isCurrent()) return;
+    const isDue = this.#failure !== null || Math.abs(wallMs - this.#newestWallMs) >= intervalSeconds * 1_000;
+    if (!isDue || !nodeApi.isCurrent()) return;
     const stamp = new Date(wallMs).toISOString().replaceAll(/[-:]|\.\d+/g, '');
     const path = join(directory, `${prefix}${stamp}.backup`);
     const earlier = (await this.#tidiedFiles(prefix)).filter((file) => file !== path);
     const stored = await storeBackup(path, backupChunks(nodeApi, { release, wallMs, stale: false }));
     if (!stored.ok) throw new Error(stored.refusal.message);
     this.#newestWallMs = wallMs;
+    this.#failure = null;
     onNewest(wallMs);
     logger.info({ event: 'backup.written', path, bytes: stored.value.bytes }, 'a backup was written');
     // Delete files dated in the future first. Otherwise a wrong clock's files would displace every later
     // backup.
     earlier.sort((one, other) => Number(one > path) - Number(other > path));
-    for (const file of earlier.slice(keep - 1)) await rm(file, { force: true });
+    for (const file of earlier.slice(keep - 1))
+      await rm(file, { force: true }).catch((error: unknown) =>
+        logger.error({ event: 'backup.notDeleted' }, `an old backup was not deleted: ${messageOf(error)}`),
+      );
   }
 
   /** Paths of this node's backups, newest first. Also deletes unfinished files that a killed process left. */

@@ -4,6 +4,15 @@ import { LIMITS } from '../core/primitives/limits.ts';
 import { bare, type EndpointEntry, none, read, write } from './endpoint-shapes.ts';
 import { errorAnswerSchema } from './errors.ts';
 
+const serverTestSchema = z.object({
+  group: z.string(),
+  server: z.string(),
+  /** `otherPassword`: the server accepts the steering secret, but not the nodes' `redis.applicationPassword` or `redis.admin`. */
+  result: z.enum(['accepted', 'otherPassword', 'otherSecret', 'otherTier', 'untested']),
+  detail: z.string(),
+});
+export type ServerTest = z.infer<typeof serverTestSchema>;
+
 export const backupEndpoints = {
   backup: {
     ...read('operate'),
@@ -26,8 +35,13 @@ export const backupEndpoints = {
       /** The id of the tier (the Raft group of pollux nodes) for which the restore was planned. */
       tierId: z.string().max(LIMITS.opaqueCharacters),
       steps: z.array(z.unknown()).min(1).max(LIMITS.restoreStepsAtOnce),
+      /** Commits nothing. The node only logs in at the Redis servers of the groups that the steps would add. */
+      testOnly: z.literal(true).optional(),
     }),
     /** For each step, why it was refused; null if the step was committed. */
-    answer: z.object({ refusals: z.array(errorAnswerSchema.shape.error.nullable()) }),
+    answer: z.object({
+      refusals: z.array(errorAnswerSchema.shape.error.nullable()),
+      servers: z.array(serverTestSchema).optional(),
+    }),
   },
 } as const satisfies Record<string, EndpointEntry>;

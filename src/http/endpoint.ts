@@ -13,6 +13,7 @@ import type { Grant } from '../core/access/roles.ts';
 import type { SentinelPort } from '../core/adoption/sentinel-port.ts';
 import type { ServerPort } from '../core/adoption/server-port.ts';
 import type { Alert } from '../core/alerts/board.ts';
+import { replacedText } from '../core/leader/replacement.ts';
 import type { ClientRequest, ReplyValue } from '../core/leader/requests.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import type { NodeFinding } from '../core/node/node-health.ts';
@@ -359,4 +360,12 @@ export function checkSteeringSecret({ nodeApi, nodeFindings }: HttpListenerPorts
   return own === undefined
     ? accepted(null)
     : refused('invalidRequest', `Nothing was changed: ${own.message}`);
+}
+
+/** Refuses a request at a node whose tier has been replaced. The code makes every client ask another node. */
+export function checkNotReplaced({ nodeApi }: HttpListenerPorts): Result<null> {
+  const successor = nodeApi.successor?.() ?? null;
+  return successor === null
+    ? accepted(null)
+    : refused('noLeader', replacedText(nodeApi.status().node, successor));
 }

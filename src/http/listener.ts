@@ -27,6 +27,7 @@ import { consolePolicy } from './browsers.ts';
 import { HttpConnections, listenOnRestOfLocalhost } from './connections.ts';
 import { registerConsole } from './console-files.ts';
 import {
+  checkNotReplaced,
   type HttpListenerPorts,
   type MetricsPage,
   type NamedFile,
@@ -254,6 +255,9 @@ const LARGE_ANSWERS: ReadonlySet<Endpoint> = new Set([
   ENDPOINTS.rotationPlan,
 ]);
 
+/** A replaced node still says what has happened to it, and hands out the changes that its successor may lack. */
+const SERVED_WHEN_REPLACED: ReadonlySet<EndpointName> = new Set(['status', 'backup']);
+
 function registerEndpoints(
   server: FastifyInstance,
   ports: HttpListenerPorts,
@@ -301,6 +305,8 @@ function registerEndpoint(
     url: endpoint.path,
     ...guardedBy(authorization, ENDPOINT_ACCESS[name].planPermission ?? endpoint.permission),
     handler: async (request, reply) => {
+      const inCharge = checkNotReplaced(ports);
+      if (!inCharge.ok && !SERVED_WHEN_REPLACED.has(name)) return sendRefusal(reply, inCharge.refusal);
       const query = parseQueryText(request.url);
       if (!query.ok) return sendRefusal(reply, query.refusal);
       const unwanted = refuseUnwantedBody(endpoint, request.body);

@@ -8,7 +8,7 @@ import { mkdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { BackupSchedule } from '../backup/schedule.ts';
 import type { AlertChange } from '../core/alerts/board.ts';
-import { layoutFindings } from '../core/node/node-health.ts';
+import { layoutFindings, type NodeFinding } from '../core/node/node-health.ts';
 import { NodeLoop } from '../core/node/node-loop.ts';
 import type { ClockPort, DriverPort, LogPort } from '../core/node/ports.ts';
 import { messageOf } from '../core/primitives/error-message.ts';
@@ -17,6 +17,7 @@ import { assertLimits } from '../core/primitives/limits.ts';
 import { seededRandom } from '../core/primitives/seeded-random.ts';
 import type { RestoredLog } from '../core/raft/types.ts';
 import type { BrokerKind, MetadataState } from '../core/state/state.ts';
+import { rankOf } from '../core/state/tier/succession.ts';
 import { HttpBrokers } from '../heartbeat/http-brokers.ts';
 import { BackgroundTimers } from '../platform/background-timers.ts';
 import { systemClock, systemTimers } from '../platform/clock.ts';
@@ -99,7 +100,7 @@ export async function startNode(configuration: Configuration, ports: ProcessPort
   }
 }
 
-type Chore = { close(): Promise<void> };
+type Chore = { close(): Promise<void>; findings?(): readonly NodeFinding[] };
 const CHORES = [scheduleBackups, recoverAccess];
 
 type Closable = { close(): Promise<unknown> };
@@ -209,7 +210,8 @@ async function openNode(
   let taking: TakingPart | null = null;
   const admittedAtStart = membership.decidedBy === 'tier' ? (admission?.index ?? 0) : null;
   const admittedIndex = (): number | null => taking?.admittedIndex() ?? admittedAtStart;
-  const transport = transportOf(configuration, { state, log, admittedIndex, onRetired }, shared);
+  const sources = { state, log, admittedIndex, onRetired, runtime: () => runtime };
+  const transport = transportOf(configuration, sources, shared);
   opened.push(transport);
   const sharing = new SharedFindings(transport, clock.machine);
   const runtime: Runtime = new Runtime(makeLoop({ voters: membership.voters, admission }), {
@@ -222,13 +224,14 @@ async function openNode(
   });
   clock.follow(runtime);
   const nodeApi = runtime.nodeApi();
-  const findings = findingsOf(configuration, runtime, sharing, rocketmq, () => governance);
+  const chores: Chore[] = [];
+  const findings = findingsOf(configuration, runtime, sharing, rocketmq, () => [governance, ...chores]);
   const { alerts, metrics } = watchNode(transport, runtime, findings, shared, () => governance);
   const governance: Governance = openGovernance(configuration, { ...shared, nodeApi, transport, alerts });
   const parts = { ...shared, runtime, metrics, alerts, transport, governance, brokers: rocketmq };
   const listeners = openListeners(configuration, parts);
   opened.push({ close: async () => runtime.stop() }, ...listeners.all);
-  const identity = { node: self, directoryId, dataDirectory, logger, nodeApi };
+  const identity = { node: self, directoryId, dataDirectory, logger, nodeApi, onRetired, onFatal: fatal };
   await listening('listen.peer', configuration.listen.peer, () => transport.start());
   const httpUrl = await listeners.listen();
   const { isReplacement, isTerminal, mayFound, print, autoDeclare } = ports;
@@ -239,8 +242,6 @@ async function openNode(
     transport,
     runtime,
     admission,
-    onRetired,
-    onFatal: fatal,
     onlyJoins: configuration.join,
     configured: configuredNodes(configuration),
     recordAdmission: (at) => log.recordAdmission(at),
@@ -249,10 +250,10 @@ async function openNode(
   print(`${self} at ${ownEntryOf(configuration).site} listens on ${httpUrl}`);
   guards.announce(print);
   const measuring = askBrokersInTurn(asking, nodeApi, systemTimers);
-  const chores = CHORES.flatMap((start): readonly Chore[] => start(configuration, parts));
+  for (const start of CHORES) chores.push(...start(configuration, parts));
   const founding = { ...own, autoDeclare, peers: () => transport.peers() };
   const ties = { ...identity, ...founding, access: configuration.access, print, isTerminal };
-  const untie = tieToTier({ ...ties, bindTier: (tierId) => log.bindTier(tierId), onFatal: fatal });
+  const untie = tieToTier({ ...ties, bindTier: (tierId) => log.bindTier(tierId) });
   return {
     httpUrl,
     stop: async (gracefully) => {
@@ -265,13 +266,13 @@ async function openNode(
   };
 }
 
-/** The problems of nodes that the loop, the client of brokers, the worker, the disk and the certificates show. */
+/** The problems of nodes that the loop, the client of brokers, the worker, the chores, the disk and the certificates show. */
 function findingsOf(
   configuration: Configuration,
   runtime: Runtime,
   sharing: SharedFindings,
   rocketmq: BrokerClient,
-  governance: () => Governance,
+  workers: () => readonly Pick<Chore, 'findings'>[],
 ) {
   const self = nodeName(configuration.node);
   const { state, nodeHealth } = runtime.nodeApi();
@@ -280,7 +281,7 @@ function findingsOf(
   return () => {
     const own = [
       ...accessFindings(self, rocketmq, state()),
-      ...governance().findings(),
+      ...workers().flatMap((worker) => worker.findings?.() ?? []),
       ...ofDisk(performance.now()),
       ...ofCertificates(Date.now()),
     ];
@@ -385,11 +386,12 @@ type TransportSources = {
   readonly log: DiskLog;
   readonly admittedIndex: () => number | null;
   readonly onRetired: () => void;
+  readonly runtime: () => Runtime;
 };
 
 function transportOf(
   configuration: Configuration,
-  { state, log, admittedIndex, onRetired }: TransportSources,
+  { state, log, admittedIndex, onRetired, runtime }: TransportSources,
   {
     logger,
     guards,
@@ -407,7 +409,14 @@ function transportOf(
     // Until the log is replayed, only the data directory knows the tier's id.
     tierId: () => state().tierId ?? log.identity().tierId,
     tierLevel: () => state().featureLevel,
-    membership: { known: state, own: () => ({ admittedIndex: admittedIndex(), address }), onRetired },
+    membership: {
+      known: state,
+      own: () => ({ admittedIndex: admittedIndex(), address, rank: rankOf(state()) ?? undefined }),
+      onRetired,
+    },
+    onOtherTier: (node, { rank }) => {
+      if (rank !== undefined) runtime().input({ kind: 'otherTier', node, rank });
+    },
     release: polluxVersion(),
     guard: guards.ofPeers(),
     logger,

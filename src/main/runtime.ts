@@ -192,6 +192,7 @@ export class Runtime {
       stateBytes: () => this.stateBytes(),
       routesRevision: () => this.#loop.routesRevision(),
       masterStanding: (group) => this.#loop.masterStanding(group, now()),
+      successor: () => this.#loop.successor(),
       isCurrent: () => this.#loop.isCurrent(now()),
       status: () => this.#loop.status(now()),
       evidence: (group) => this.#loop.evidence(group, now()),

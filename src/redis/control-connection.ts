@@ -13,6 +13,7 @@ import type { ConnectionOptions } from 'node:tls';
 import { z } from 'zod';
 import type { ReplicaRef, ServerReport } from '../core/detection/evidence.ts';
 import { type AccountsVersion, type ServerAccounts, SHARED_ACCOUNTS } from '../core/state/groups/accounts.ts';
+import { succeeds } from '../core/state/tier/succession.ts';
 import {
   controlRules,
   controlUser,
@@ -36,7 +37,15 @@ import type { Command, Connection, Credentials, OpenConnection, Reply } from './
 import { type InfoFields, parseInfo, REPORT_SECTIONS, serverReport } from './info-report.ts';
 import { REDIS_LIMITS } from './limits.ts';
 import { type Step, stop, stopFrom, taken } from './outcome.ts';
-import { otherTierMarks, refuseLivingTier, tierMark, tierOfMark } from './tier-mark.ts';
+import {
+  isInherited,
+  otherTierMarks,
+  ownMarks,
+  provenRanks,
+  refuseLivingTier,
+  tierMark,
+  tierOfMark,
+} from './tier-mark.ts';
 import { withDeclaredUpstream } from './upstream-addresses.ts';
 
 const stringsSchema = z.array(z.string());
@@ -328,34 +337,55 @@ async function markCommands(
   const users = await keeper.askForStrings(['ACL', 'USERS']);
   if (!users.ok) return users;
   const marks = otherTierMarks(users.value, tier.id);
+  const missing = ownMarks(settings.steeringSecret, tier).filter((name) => !users.value.includes(name));
+  const marking = missing.map((name) => ['ACL', 'SETUSER', name, 'off']);
   const [otherMark] = marks;
-  if (otherMark === undefined && users.value.includes(tierMark(tier.id))) return taken([]);
-  const mark = ['ACL', 'SETUSER', tierMark(tier.id), 'off'];
-  if (tier.claim === null) {
-    if (otherMark === undefined) return taken([mark]);
+  if (otherMark === undefined && (tier.claim === null || users.value.includes(tierMark(tier.id))))
+    return taken(marking);
+  const inherits = isInherited(settings.steeringSecret, tier, users.value);
+  if (otherMark !== undefined && tier.claim === null && !inherits)
     return stop(
       'refused',
       'otherTier',
       `${target.address} carries the mark of tier ${tierOfMark(otherMark)}`,
     );
-  }
   const sessions = users.value.filter((name) => sessionOrderOf(name) !== null);
-  if (sessions.length > 0) {
+  // The group has its new master, so a predecessor that still runs must lose this server, or there would be two.
+  const evicts = inherits && tier.succession?.wasAway === true;
+  if (!evicts && (sessions.length > 0 || tier.succession !== undefined)) {
     const visitor = await openVisitor(keeper, settings, target);
-    const clients = visitor.ok
-      ? await visitor.value.ask(['CLIENT', 'LIST']).finally(visitor.value.close)
-      : visitor;
-    if (!clients.ok) return clients;
-    const living = refuseLivingTier(String(clients.value), tier.id);
-    if (living !== null) return living;
+    if (!visitor.ok) return visitor;
+    const free = await checkTakeover(visitor.value, settings, target, users.value).finally(
+      visitor.value.close,
+    );
+    if (!free.ok) return free;
   }
-  // After a restore from backup, clients must see higher epochs than any before. A higher term on the server shows that
-  // the restored nodes started with too low a term.
-  if (tier.claim === 'restore' && knowsNewerSession(sessions, target)) return superseded(target);
   // Raft terms of different tiers are not comparable, so delete the former tier's control users along with its marker
-  // user.
+  // user. The new marks come first, because the former tier would take a server without any for its own.
   const former = [...marks, ...sessions];
-  return taken(former.length === 0 ? [mark] : [['ACL', 'DELUSER', ...former], mark]);
+  return taken(former.length === 0 ? marking : [...marking, ['ACL', 'DELUSER', ...former]]);
+}
+
+/** Refuses a server that another tier still probes, and in a restore one that a later tier has controlled. */
+export async function checkTakeover(
+  visitor: ControlConnection,
+  { steeringSecret }: SessionSettings,
+  target: SessionTarget,
+  users: readonly string[],
+): Promise<Step<null>> {
+  const { tier } = target;
+  if (tier === undefined) return taken(null);
+  const clients = await visitor.ask(['CLIENT', 'LIST']);
+  if (!clients.ok) return clients;
+  const living = refuseLivingTier(String(clients.value), tier.id);
+  if (living !== null) return living;
+  if (tier.claim !== 'restore') return taken(null);
+  // After a restore from backup, clients must see higher epochs than any before. A higher term or rank on the server
+  // shows that the restored nodes started too low.
+  const own = tier.succession?.rank;
+  const ranks = provenRanks(steeringSecret, otherTierMarks(users, tier.id));
+  const isOutranked = own !== undefined && ranks.some((rank) => succeeds(rank, own));
+  return isOutranked || knowsNewerSession(users, target) ? superseded(target) : taken(null);
 }
 
 /**

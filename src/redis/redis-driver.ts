@@ -15,7 +15,7 @@ import {
   type ControlResult,
 } from '../core/promotion/control.ts';
 import { SHARED_ACCOUNTS } from '../core/state/groups/accounts.ts';
-import { restoreUsers, withUsersRestored } from './actions/after-restart.ts';
+import { restoreUsers, withMarksSaved, withUsersRestored } from './actions/after-restart.ts';
 import { align } from './actions/align.ts';
 import { attach, grant } from './actions/attach.ts';
 import { check } from './actions/check.ts';
@@ -105,7 +105,7 @@ function perform(context: ActionContext, action: ControlAction, prober: Prober):
       return withUsersRestored(context, (restoring) => take(restoring, action));
     case 'revoke':
       return withCommandsTried(context, (trying) =>
-        withUsersRestored(trying, (restoring) => revoke(restoring, action)),
+        withMarksSaved(trying, () => withUsersRestored(trying, (restoring) => revoke(restoring, action))),
       );
     case 'promote':
       return withPlacesFreed(context, () => promote(context, action));
@@ -266,7 +266,7 @@ function serverOf({ target: { accounts, ...server }, action }: ControlRequest, w
   };
   if (accounts?.tier === undefined) return { ...known, isVisit: false };
   const tier = action.kind === 'take' ? ({ ...accounts.tier, claim: 'adoption' } as const) : accounts.tier;
-  return { ...known, tier, isVisit: action.kind === 'identify' || isPreflight(action) };
+  return { ...known, tier, isVisit: action.kind === 'identify' || action.kind === 'inspect' };
 }
 
 function logOutcome(

@@ -1,5 +1,5 @@
 /** What a node does at servers and Sentinels by itself, on an operator's request. The leader's actions are in `actions/`. */
-import type { FenceFound, ServerPort } from '../core/adoption/server-port.ts';
+import type { FenceFound, ServerPort, TakeoverTest } from '../core/adoption/server-port.ts';
 import type { ClockPort } from '../core/node/ports.ts';
 import { splitAddress } from '../core/primitives/address.ts';
 import { messageOf } from '../core/primitives/error-message.ts';
@@ -11,17 +11,20 @@ import { recordOf } from '../core/state/groups/user-record.ts';
 import { masterOf } from '../core/state/queries.ts';
 import type { BrokerGroup } from '../core/state/state.ts';
 import { checkedContext } from '../net/outbound/certificates.ts';
+import { passwordHashRule } from './access-rules.ts';
 import type { DriverSettings } from './actions/context.ts';
 import { type Credentials, openConnection } from './connections.ts';
 import { type ControlConnection, openSession } from './control-connection.ts';
 import { settingsFor } from './group-access.ts';
 import { MIN_REPLICAS_OUT_OF_REACH, REDIS_LIMITS } from './limits.ts';
 import { setCommand, timeFenceSettings } from './managed-settings.ts';
-import type { Stop } from './outcome.ts';
+import type { Step, Stop } from './outcome.ts';
 import { readSettings } from './prepare.ts';
 import { probeOnNewConnection } from './probe.ts';
 import type { DriverLogger } from './redis-driver.ts';
 import { createSentinelClient, sentinelRefusal } from './sentinel-client.ts';
+import { readUsers } from './server-file.ts';
+import { refuseLivingTier } from './tier-mark.ts';
 import { openPassword } from './users/server-users.ts';
 
 /** `login` is the nodes' login at Sentinels. */
@@ -131,16 +134,12 @@ async function liftOn(
 }
 
 /** Logs in as the visitor user, which takes no part in the ordering of terms, so that any leader can still fence the server. */
-async function liftTimeFence(
-  settings: Settings,
-  ...order: Parameters<ServerPort['liftTimeFence']>
-): Promise<Result<FenceFound>> {
-  const [target] = order;
-  const { version = OWN_ACCOUNTS } = target.accounts ?? {};
-  const session = await openSession(settingsFor(settings, target), {
+function visit(settings: Settings, target: ControlTarget): Promise<Step<ControlConnection>> {
+  const { version = OWN_ACCOUNTS, fileVersion = version } = target.accounts ?? {};
+  return openSession(settingsFor(settings, target), {
     ...target,
     version,
-    fileVersion: version,
+    fileVersion,
     upstreams: [],
     term: term(0),
     path: 0,
@@ -149,6 +148,40 @@ async function liftTimeFence(
     openConnection,
     isCurrent: () => true,
   });
+}
+
+/** The operator's passwords are compared with the server's hashes, because an address in a backup may be anybody's by now. */
+async function testTakeover(ofNodes: Settings, target: ControlTarget): Promise<TakeoverTest> {
+  const session = await visit(ofNodes, target);
+  if (!session.ok)
+    return { result: session.code === 'notPrepared' ? 'otherSecret' : 'untested', detail: session.detail };
+  const [clients, users] = await Promise.all([
+    session.value.ask(['CLIENT', 'LIST']),
+    readUsers(session.value),
+  ]).finally(session.value.close);
+  if (!clients.ok) return { result: 'untested', detail: clients.detail };
+  if (!users.ok) return { result: 'untested', detail: users.detail };
+  const living = refuseLivingTier(String(clients.value), target.accounts?.tier?.id ?? '');
+  if (living !== null) return { result: 'otherTier', detail: living.detail };
+  const { owner, applicationPassword } = settingsFor(ofNodes, target);
+  const refusing = users.value.find((user) => {
+    const password =
+      user.name === 'default' ? applicationPassword : user.name === owner?.username ? owner.password : null;
+    return (
+      password !== null && !user.rules.includes('nopass') && !user.rules.includes(passwordHashRule(password))
+    );
+  });
+  return refusing === undefined
+    ? { result: 'accepted', detail: '' }
+    : { result: 'otherPassword', detail: `its user ${refusing.name} has another password` };
+}
+
+async function liftTimeFence(
+  settings: Settings,
+  ...order: Parameters<ServerPort['liftTimeFence']>
+): Promise<Result<FenceFound>> {
+  const [target] = order;
+  const session = await visit(settings, target);
   return session.ok
     ? liftOn(session.value, ...order).finally(session.value.close)
     : refusalOf(target, session);
@@ -169,6 +202,7 @@ export const createServerRequests = (
     }
   },
   identify: (target) => identify(settings, ports.clock, target),
+  testTakeover: (target) => testTakeover(settings, target),
   monitor: (...order) => monitor(settings, ...order),
   liftTimeFence: (...order) => liftTimeFence(settings, ...order),
 });

@@ -2,8 +2,17 @@
  * Distinguishes pollux installations (tiers) that have the same steering secret, as after a copied configuration.
  * Each managed server has a disabled user, `pollux-tier-<id>`, that names its tier: the tier's mark. The tier gives
  * its probe connections the same name, so `CLIENT LIST` shows whether it is still running.
+ *
+ * A recovered or restored tier adds a second mark, `pollux-tier-<id>:<origin>:<epoch>:<signature>`: its rank. The
+ * signature is an HMAC under the steering secret, so the administrator of one server cannot stop a whole tier. Older
+ * releases take the rank mark for the mark of another tier, and leave the server alone.
  */
-import { PROBE_USER, TIER_MARK_PREFIX } from './access-rules.ts';
+
+import { createHmac } from 'node:crypto';
+import type { ControllingTier } from '../core/state/groups/accounts.ts';
+import { succeeds } from '../core/state/tier/succession.ts';
+import { type TierRank, tierRankSchema } from '../core/state/tier/succession-state.ts';
+import { PROBE_USER, sessionOrderOf, TIER_MARK_PREFIX } from './access-rules.ts';
 import type { Command } from './connections.ts';
 import { type Stop, stop } from './outcome.ts';
 
@@ -11,14 +20,53 @@ import { type Stop, stop } from './outcome.ts';
 const PROBE_IDLE_SECONDS = 10;
 const ADDRESSES_SHOWN = 3;
 const TIER_ID_CHARACTERS = 64;
+const SIGNATURE_CHARACTERS = 32;
 
 export const tierMark = (tierId: string): string => `${TIER_MARK_PREFIX}${tierId}`;
 
-export const otherTierMarks = (users: readonly string[], tierId: string): readonly string[] =>
-  users.filter((name) => name.startsWith(TIER_MARK_PREFIX) && name !== tierMark(tierId));
-
 export const tierOfMark = (mark: string): string =>
-  mark.slice(TIER_MARK_PREFIX.length).slice(0, TIER_ID_CHARACTERS);
+  mark.slice(TIER_MARK_PREFIX.length).replace(/:.*/s, '').slice(0, TIER_ID_CHARACTERS);
+
+export const otherTierMarks = (users: readonly string[], tierId: string): readonly string[] =>
+  users.filter((name) => name.startsWith(TIER_MARK_PREFIX) && tierOfMark(name) !== tierId);
+
+function rankMark(steeringSecret: string, { id, origin, epoch }: TierRank): string {
+  const signed = `${tierMark(id)}:${origin}:${epoch}`;
+  const signature = createHmac('sha256', steeringSecret).update(`pollux-rank:${signed}`).digest('hex');
+  return `${signed}:${signature.slice(0, SIGNATURE_CHARACTERS)}`;
+}
+
+/** The marks that a server of this tier carries. */
+export const ownMarks = (steeringSecret: string, { id, succession }: ControllingTier): readonly string[] =>
+  succession === undefined ? [tierMark(id)] : [tierMark(id), rankMark(steeringSecret, succession.rank)];
+
+/** The ranks in those marks whose signature is valid, the highest first. */
+export function provenRanks(steeringSecret: string, marks: readonly string[]): TierRank[] {
+  const ranks = marks.flatMap((mark) => {
+    const [id, origin, epoch] = mark.slice(TIER_MARK_PREFIX.length).split(':');
+    const { data: rank } = tierRankSchema.safeParse({ id, origin, epoch: Number(epoch) });
+    return rank !== undefined && rankMark(steeringSecret, rank) === mark ? [rank] : [];
+  });
+  return ranks.sort((one, other) => other.epoch - one.epoch);
+}
+
+/**
+ * Whether a server with these users belongs to a predecessor, and may be taken from it without an operator. A server
+ * that was away is retained, so it keeps whatever the predecessor has let it write. Any other server would be resynced,
+ * so it is taken only if the mark comes from its configuration file, and nobody has controlled the process.
+ */
+export function isInherited(
+  steeringSecret: string,
+  { id, succession }: ControllingTier,
+  users: readonly string[],
+): boolean {
+  const marks = otherTierMarks(users, id);
+  if (succession === undefined || marks.length === 0) return false;
+  const outranked = provenRanks(steeringSecret, marks).filter((rank) => succeeds(succession.rank, rank));
+  const predecessors = [...succession.predecessors, ...outranked.map((rank) => rank.id)];
+  if (!marks.every((mark) => predecessors.includes(tierOfMark(mark)))) return false;
+  return succession.wasAway || users.every((name) => sessionOrderOf(name) === null);
+}
 
 /**
  * The command that names a probe connection after its pollux installation. Every user may send `HELLO`, so the

@@ -48,6 +48,7 @@ function scenery(
     tickIntervalMs: () => 10,
     leads: () => true,
     takeHeldReplies: () => [],
+    successor: () => null,
     nodesSharing: () => [],
     step: (input) => {
       assert.equal(depth, 0, 'inputs never nest');

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
-import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { copyFileSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { setTimeout as pause } from 'node:timers/promises';
@@ -28,6 +28,7 @@ import { runPollux } from '../support/pollux-process.ts';
 import { freePort } from '../support/ports.ts';
 import { readBack } from '../support/read-back.ts';
 import { remotingClient } from '../support/remoting-client.ts';
+import { environmentOf, foundTier, startTier } from '../support/tier.ts';
 import { buildFormer, whyNoFormer } from './former-build.ts';
 
 const REDIS = 'orders-a';
@@ -247,6 +248,18 @@ test('a backup holds no secret, and brings a deleted topic back after showing a 
   assert.equal(await route(), 404);
   assert.match(await pollux('restore', fileOf('night'), '--apply'), /Restored: 1 change\./);
   assert.equal(await route(), 200);
+});
+
+test('a restore into other nodes is refused with another steering secret, and while this tier runs', async (t) => {
+  const spare = await startTier({ configuration: { redis: { steeringSecret: { file: 'peer-secret' } } } });
+  t.after(() => spare.close());
+  const refusal = async () =>
+    (await runPollux(['restore', fileOf('night'), '--apply'], environmentOf(spare))).stderr;
+  assert.match(await refusal(), /No server accepts the steering secret/);
+  await Promise.all(spare.nodes.map((node) => node.kill()));
+  copyFileSync(fileOf('steering-secret'), join(spare.directory, 'peer-secret'));
+  await foundTier(spare.nodes, spare);
+  assert.match(await refusal(), /The steering secret is right, but .* is in use/);
 });
 
 const scheduled = (): string[] =>

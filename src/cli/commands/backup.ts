@@ -6,10 +6,14 @@
 import { createReadStream } from 'node:fs';
 import { setTimeout as pause } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
-import { type BackupHeader, parseBackup, storeBackup } from '../../backup/backup-file.ts';
+import { type Backup, type BackupHeader, parseBackup, storeBackup } from '../../backup/backup-file.ts';
 import { planRestore, type RestorePlan, type RestoreStep } from '../../backup/restore-plan.ts';
+import { judgeServerTests, stepsToTest } from '../../backup/server-tests.ts';
+import type { ServerTest } from '../../contract/backup.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
+import { accepted, type Result } from '../../core/primitives/refusal.ts';
+import { SUCCESSION_LEVEL } from '../../core/state/tier/succession-state.ts';
 import type { AdminClient, AdminFailure } from '../../sdk/admin-client.ts';
 import { orFail } from '../ask.ts';
 import { downloadBackup } from '../backup-download.ts';
@@ -63,6 +67,10 @@ const restoreCommand = (command: Command) =>
     .option('--topic <name>', 'restore only this topic, repeatable', collect(String))
     .option('--overwrite', 'also overwrite key-values, rules and settings that differ from the backup')
     .option(
+      '--skip-server-test',
+      "when this tier replaces a lost one, do not first test the nodes' secrets at the Redis servers",
+    )
+    .option(
       '--epoch <number>',
       "when this tier replaces a lost one, number new epochs above this number (default: derived from the node's clock)",
       readCount(1),
@@ -92,7 +100,13 @@ async function restoreFrom(invocation: Invocation, file: string, options: Option
   const plan = planned.value;
   const { tierId } = tier.value.header;
   const { header } = saved.value;
-  const shown = planText(paint, header, tierId, plan);
+  const tested = options.skipServerTest
+    ? accepted([])
+    : await progress.during('testing the secrets', testServers(client, tier.value, plan));
+  const planShown = planText(paint, header, tierId, plan);
+  if (!tested.ok)
+    return { ...failureOutcome({ kind: 'refused', refusal: tested.refusal, node }), shown: planShown };
+  const shown = [planShown, tested.value.join('\n')].filter((part) => part !== '').join('\n\n');
   const applied = options.apply === true;
   if (applied)
     invocation.interruption.say('the restore may be incomplete; the same command restores what is missing');
@@ -104,12 +118,38 @@ async function restoreFrom(invocation: Invocation, file: string, options: Option
   }
   const steps = plan.steps.map(({ command: _command, ...step }) => step);
   const epoch = plan.takeover?.epoch ?? null;
-  const json = { applied, backup: header, tierId, epoch, steps, unchanged: plan.unchanged };
+  const json = {
+    applied,
+    backup: header,
+    tierId,
+    epoch,
+    steps,
+    unchanged: plan.unchanged,
+    serverTest: tested.value,
+  };
   const refusals = steps.filter(({ action }) => action === 'refused').length;
   const text = `${shown}\n\n${conclusion(plan, applied)}`;
   if (refusals === 0) return done(json, text);
   const why = `pollux: the tier refuses ${counted(refusals, 'step')}; repair the cause, and restore again`;
   return { exit: EXIT.refused, json, shown: text, text: why };
+}
+
+/** Has a node log in at the servers that the restore would take over. Returns the lines for the plan. */
+async function testServers(
+  client: AdminClient,
+  { header, state }: Backup,
+  plan: RestorePlan,
+): Promise<Result<readonly string[]>> {
+  const untested = (why: string) => accepted([`The steering secret was not tested, because ${why}.`]);
+  const tests: ServerTest[] = [];
+  for (const steps of batchesOf(stepsToTest(plan.steps))) {
+    if (state.featureLevel < SUCCESSION_LEVEL) return untested('these nodes use an older feature level');
+    const answer = await client.call('restore', { body: { tierId: header.tierId, steps, testOnly: true } });
+    if (!answer.ok && answer.failure.kind === 'refused' && answer.failure.refusal.code === 'notPermitted')
+      return untested('that needs a token which may restore');
+    tests.push(...(orFail(answer).servers ?? []));
+  }
+  return tests.length === 0 ? accepted([]) : judgeServerTests(tests);
 }
 
 function conclusion({ steps, takeover }: RestorePlan, applied: boolean): string {
@@ -120,7 +160,7 @@ function conclusion({ steps, takeover }: RestorePlan, applied: boolean): string 
     return applied ? `Restored: ${changes}.` : `Nothing was changed. --apply makes ${changes}.`;
   return applied
     ? `Restored: ${changes}. The tier now looks for each master; 'pollux status' shows where it needs you.`
-    : `Nothing was changed. --apply makes ${changes}, and takes over the brokers from the tier that made the backup.\nStop every node of that tier first, for good.`;
+    : `Nothing was changed. --apply makes ${changes}, and takes over the brokers from the tier that made the backup.\nStop every node of that tier that you can reach first.`;
 }
 
 function planText(paint: Paint, header: BackupHeader, tierId: string, plan: RestorePlan): string {

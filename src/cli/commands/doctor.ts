@@ -30,7 +30,17 @@ const advice = (text: string): Finding => ({ level: 'advice', text });
 
 /** The alerts that belong to a check. All others are listed under `alerts`. */
 const ALERTS_OF: Readonly<Record<string, readonly string[]>> = {
-  nodes: ['noMajority', 'noLeader', 'nodeStalled', 'nodeSilent', 'nodeJoining', 'nodeLinkCut', 'oneSiteOnly'],
+  nodes: [
+    'noMajority',
+    'noLeader',
+    'nodeStalled',
+    'nodeSilent',
+    'nodeJoining',
+    'nodeLinkCut',
+    'oneSiteOnly',
+    'tierReplaced',
+  ],
+  backups: ['backupFails'],
   configuration: ['steeringSecretDiffers', 'configurationDiffers'],
   clocks: ['nodeClockDiffers', 'clockDiffers'],
   disks: ['nodeDiskSlow'],
@@ -230,7 +240,7 @@ function checksOf(
     check('loss of an IDC', 'every group recovers by itself, without loss', ofIdcs),
     check('certificates', 'none is faulty or expires soon', untold.map(problem)),
     check('security', 'all ports enforce TLS, and all callers have to log in', gapFindings(nodes)),
-    check('backups', 'scheduled', noBackups),
+    check('backups', 'scheduled, and none has failed', noBackups),
     check('alerts', 'no others'),
   ];
 }

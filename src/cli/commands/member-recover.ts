@@ -37,11 +37,17 @@ function recoveryText(paint: Paint, recovery: Recovery, isApplied: boolean): str
     `Terms go on from ${snapshot.term} and epochs from ${epoch}, above all that the lost nodes can have reached.`,
     `The masters of ${counted(groups, 'group')} are read from their servers anew, so a missed failover loses no writes.`,
     'A group with a missing server waits for it, or for `pollux group failover --unsafe --to`.',
+    'Lost nodes that return stop managing once they meet this tier. Lost servers are fenced, and keep their data.',
+    ...(recovery.raisesFeatureLevel
+      ? ["The tier's upgrade is finished too, so new nodes need this release."]
+      : []),
     paint.warning('Nothing fails over until the tier has a node at a second site again.'),
   ];
   const next = isApplied
-    ? ['Start this node. Then add the others with `pollux member add`, each with an empty data directory.']
-    : ['Make sure that the lost nodes never start again, then repeat this command with --unsafe.'];
+    ? [
+        'Start this node, and give each group a master. Then add the other nodes: see docs/guides/disaster.md.',
+      ]
+    : ['Stop the lost nodes if you can reach them, then repeat this command with --unsafe.'];
   return [
     `${lineList([head])}\n`,
     section(paint, 'WHAT MAY BE MISSING', lineList(missingLines(recovery))),
@@ -71,7 +77,7 @@ export const memberRecover: Subcommand = (register) =>
       const recover = must(recoverNode, 'the pollux command supplies the recovery');
       const recovery = await progress.during('reading the log', recover(order));
       if (!recovery.ok) return failureOutcome({ kind: 'refused', node: config, refusal: recovery.refusal });
-      const { snapshot, ...shown } = recovery.value;
+      const { snapshot, formerMembers: _, ...shown } = recovery.value;
       const json = { ...shown, term: snapshot.term, applied: order.isApplied };
       return done(json, recoveryText(paint, recovery.value, order.isApplied));
     },

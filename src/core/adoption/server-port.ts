@@ -1,4 +1,6 @@
 /** What a node does at a group's servers and Sentinels by itself, on an operator's request and without the leader. */
+
+import type { ServerTest } from '../../contract/backup.ts';
 import type { GroupKey, Incarnation } from '../primitives/identifiers.ts';
 import type { Result } from '../primitives/refusal.ts';
 import type { ControlTarget } from '../promotion/control.ts';
@@ -10,6 +12,8 @@ import type { SentinelPort } from './sentinel-port.ts';
 
 /** The time fence as it was found: `min-replicas-to-write`, and the slaves that count for it. */
 export type FenceFound = { readonly minimumSlaves: number; readonly goodSlaves: number };
+
+export type TakeoverTest = Pick<ServerTest, 'result' | 'detail'>;
 
 export type ServerPort = {
   /** A Sentinel client that uses this login at the servers, and these TLS settings at servers and Sentinels. */
@@ -29,6 +33,8 @@ export type ServerPort = {
     incarnation: Incarnation,
     isApplied: boolean,
   ): Promise<Result<FenceFound>>;
+  /** Tests whether a restore could take the server over with this node's secrets. It leaves the server as it is. */
+  testTakeover(target: ControlTarget): Promise<TakeoverTest>;
   /** Keeps the command on this node's disk, and proposes it once there is a leader. */
   recordLater(command: FenceLifted): Promise<Result<null>>;
 };

@@ -322,6 +322,14 @@ export const ALERTS = {
     remedy: 'When the maintenance is over, restore the permission with `mqadmin addWritePerm`.',
     page: 'guides/rocketmq-topics.md',
   },
+  secondController: {
+    severity: 'critical',
+    subjects: ['brokerSet'],
+    meaning: 'A broker obeys a tier that was recovered or restored later, so the set may have two masters',
+    remedy:
+      'Find out which of the two tiers has replaced the other, and stop the nodes of the replaced tier.',
+    page: 'guides/disaster.md#when-the-lost-sites-return',
+  },
   brokerDiverged: {
     severity: 'warning',
     subjects: ['brokerSet'],
@@ -669,6 +677,23 @@ export const ALERTS = {
     subjects: ['node'],
     meaning: "Most of the node's last writes to its disk took 200 ms or longer",
     remedy: 'Check the disk, what else writes to it, and whether the host is short of processor time.',
+  },
+  tierReplaced: {
+    severity: 'critical',
+    subjects: ['node'],
+    meaning:
+      "A recovery or a restore has replaced the node's tier, so the node manages nothing and names no master",
+    remedy:
+      'Stop the node, move its data directory away, and add the node to the new tier with `pollux member add`.',
+    page: 'guides/disaster.md#when-the-lost-sites-return',
+  },
+  backupFails: {
+    severity: 'warning',
+    subjects: ['node'],
+    meaning: "The node's last scheduled backup has failed",
+    remedy:
+      'Make `backups.directory` writable for the node, and free space there. The node tries again within a minute. Meanwhile `pollux tier backup` takes a backup by hand.',
+    page: 'guides/backup.md',
   },
   nodeDiskLow: {
     severity: 'warning',

@@ -85,6 +85,8 @@ export class StandbyPager {
     const isCurrent = view.isCurrent && isolation === undefined;
     this.#currentSinceMs = isCurrent ? Math.min(this.#currentSinceMs, now.monotonicMs) : Infinity;
     if (isolation !== undefined) this.#pageForIsolation(pageText(isolation, undefined), view.lastIndex, now);
+    const replaced = view.nodeAlerts.find((alert) => isNamed(alert, 'tierReplaced'));
+    if (replaced !== undefined) this.#pageForReplacement(replaced.message, now);
     if (isCurrent) {
       this.#withoutMajoritySinceMs = Infinity;
       this.#reviewOwnPages(view, now);
@@ -114,6 +116,21 @@ export class StandbyPager {
 
   #open(id: string, alert: NoticedAlert): void {
     this.#own.set(alert.alertId, { ...alert, id, raised: UNQUEUED, cleared: null });
+  }
+
+  /** All nodes of a replaced tier send the same id. Nothing clears this page, because the node never serves again. */
+  #pageForReplacement(message: string, { wallMs }: Instant): void {
+    const alertId = 'tierReplaced/tier';
+    if (this.#own.has(alertId)) return;
+    this.#open(alertId, {
+      application: OPERATORS,
+      alertId,
+      name: 'tierReplaced',
+      severity: 'critical',
+      subject: {},
+      message,
+      sinceWallMs: wallMs,
+    });
   }
 
   #pageForIsolation(message: string, lastIndex: number, now: Instant): void {

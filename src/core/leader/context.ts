@@ -37,6 +37,7 @@ import type { CoordinatorEffect, LogLevel, Requester } from './effects.ts';
 import { type GroupRun, newGroupRun, type PlannedMove } from './group-run.ts';
 import type { CoordinatorMessage } from './messages.ts';
 import { RefusedCommands } from './refused-commands.ts';
+import { Replacement } from './replacement.ts';
 
 export type CoordinatorOptions = {
   readonly self: NodeName;
@@ -89,6 +90,7 @@ export class Context {
   readonly state: () => MetadataState;
   readonly evidenceStore: EvidenceStore;
   readonly closeWatch: CloseWatch;
+  readonly replacement: Replacement;
   /** The probe results that the other nodes have shared. */
   readonly observerReports = new ObserverReports<ReplicaRef, ProbeOutcome>({
     keyOf: replicaKey,
@@ -132,6 +134,7 @@ export class Context {
     this.options = options;
     this.state = state;
     this.evidenceStore = new EvidenceStore(options.probeIntervalMs);
+    this.replacement = new Replacement(state);
     this.closeWatch = new CloseWatch(state);
     this.dispatcher = createControlDispatcher({
       takeId: () => this.takeId(),

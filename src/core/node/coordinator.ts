@@ -29,6 +29,7 @@ import type { ControlDone } from '../leader/control-dispatcher.ts';
 import type { CoordinatorEffect, GroupPace, Requester } from '../leader/effects.ts';
 import { enterPhase, type GroupRun, noteResync } from '../leader/group-run.ts';
 import { type BrokerRef, type CoordinatorMessage, isBrokerSetMessage } from '../leader/messages.ts';
+import type { Replacement } from '../leader/replacement.ts';
 import type { BrokerAnswer } from '../leader/rocketmq-port.ts';
 import { GroupSweep } from '../leader/rules.ts';
 import { unreachable } from '../primitives/assert.ts';
@@ -98,6 +99,7 @@ export class Coordinator {
   readonly disk = new DiskPace();
   readonly sessions: SessionRegistry;
   readonly lateness: Lateness;
+  readonly replacement: Replacement;
   readonly #context: Context;
   readonly #confirmations: ServerConfirmations;
   readonly #relay: Relay<string, RelayedAction>;
@@ -115,6 +117,8 @@ export class Coordinator {
   #leaderHeardMs = Number.NEGATIVE_INFINITY;
   #stalledMs = Number.NEGATIVE_INFINITY;
   #watched = false;
+  /** Whether the drivers were last given no targets, because this tier was replaced. */
+  #watchesNothing = false;
   /** The Redis groups whose servers or logins the driver has yet to learn. */
   readonly #toRenew = new Set<GroupKey>();
   #now: Instant = { monotonicMs: 0, wallMs: 0 };
@@ -127,6 +131,7 @@ export class Coordinator {
       leaseUntilMs: 0,
     });
     this.#context.adoptMembers();
+    this.replacement = this.#context.replacement;
     this.lateness = this.#context.lateness;
     this.#confirmations = new ServerConfirmations(this.#context, ({ subject }, now) =>
       this.#reconcileKey(subject.ref.group, now),
@@ -145,6 +150,10 @@ export class Coordinator {
 
   leads(now: Instant): boolean {
     return this.#context.leads(now);
+  }
+
+  isReplaced(): boolean {
+    return this.replacement.successor() !== null;
   }
 
   hasDoubts(): boolean {
@@ -174,7 +183,7 @@ export class Coordinator {
   }
 
   alerts(): readonly Alert[] {
-    return this.#alerts.shown(this.#now);
+    return this.isReplaced() ? [] : this.#alerts.shown(this.#now);
   }
 
   evidenceRows(group: GroupKey, now: Instant): readonly EvidenceRow[] {
@@ -186,7 +195,8 @@ export class Coordinator {
   }
 
   nodeHealth(now: Instant): NodesView {
-    return this.#nodes.view(now);
+    const successor = this.replacement.successor();
+    return { ...this.#nodes.view(now), ...(successor && { successor }) };
   }
 
   serverHealth(now: Instant): readonly ServerHealth[] {
@@ -202,8 +212,8 @@ export class Coordinator {
   tick(now: Instant, isCurrent = this.leads(now)): CoordinatorEffect[] {
     this.#now = now;
     this.#nodes.tick(now);
-    if (!this.#watched) this.#watchAll(now);
-    else if (this.#toRenew.size > 0) this.#renewTargets(now);
+    if (!this.#watched || this.#watchesNothing !== this.isReplaced()) this.#watchAll(now);
+    else if (this.#toRenew.size > 0 && !this.#watchesNothing) this.#renewTargets(now);
     this.#updateLostSites(now);
     this.#lostIdcs.tick(now);
     this.#partition.tick(now);
@@ -625,6 +635,11 @@ export class Coordinator {
     this.#watched = true;
     this.#servers.forgetUndeclared();
     this.#sharing.forgetUndeclared();
-    this.#context.emit({ kind: 'watch', targets: watchTargets(this.#context, now) });
+    // The successor takes over no group whose servers this node still probes.
+    this.#watchesNothing = this.isReplaced();
+    this.#context.emit({
+      kind: 'watch',
+      targets: this.#watchesNothing ? [] : watchTargets(this.#context, now),
+    });
   }
 }

@@ -20,6 +20,7 @@ import {
 import type { RaftStatus } from '../raft/types.ts';
 import type { ShareBytes } from '../state/budget.ts';
 import type { MetadataState } from '../state/state.ts';
+import type { Successor } from '../state/tier/succession-state.ts';
 import type { Timing } from '../what-if/present.ts';
 import type { MasterStanding } from './discovery.ts';
 import type { NodesView } from './node-health.ts';
@@ -54,6 +55,8 @@ export type NodeApi = {
   routesRevision(): number;
   /** Whether this node can confirm that its state is up to date. If it cannot, its answers carry `stale: true`. */
   isCurrent(): boolean;
+  /** The tier that has replaced this one, if this node knows of any. */
+  successor?(): Successor | null;
   /** Whether clients may be told a master of this group, and which. */
   masterStanding(group: GroupKey): MasterStanding;
   status(): NodeStatus;

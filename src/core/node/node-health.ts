@@ -7,12 +7,14 @@ import type { AlertFinding } from '../alerts/board.ts';
 import { PEER_SILENT_MS } from '../detection/observer-reports.ts';
 import type { Context } from '../leader/context.ts';
 import type { NodeReport } from '../leader/messages.ts';
+import { replacedText } from '../leader/replacement.ts';
 import { commandLine } from '../primitives/command-line.ts';
 import type { NodeName, SiteName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { WITHOUT_MAJORITY } from '../primitives/without-majority.ts';
 import { majorityOf } from '../raft/quorum.ts';
 import type { MetadataState } from '../state/state.ts';
+import type { Successor } from '../state/tier/succession-state.ts';
 import type { DiskPace } from './disk-pace.ts';
 import { HandoverBackoff } from './handover-backoff.ts';
 
@@ -43,6 +45,8 @@ export type NodesView = {
   readonly leaderlessMs: number;
   /** Time since this node's loop last ran. A hanging disk stops the loop, while the listeners keep answering. */
   readonly stalledMs: number;
+  /** Set if this node knows that its tier has been replaced. */
+  readonly successor?: Successor;
 };
 
 /** Something about a node that needs an operator. `message` names the node, the cause and the next step. */
@@ -224,7 +228,9 @@ function ownFinding({ self: node, nodes, leaderlessMs, stalledMs }: NodesView, s
 
 /** The problems of all nodes that need an operator. `problemOf` says why this node has no connection to another one. */
 export function nodeFindings(view: NodesView, problemOf: (node: NodeName) => string | null): NodeFinding[] {
-  const { nodes } = view;
+  const { nodes, self, successor } = view;
+  if (successor !== undefined)
+    return [{ node: self, name: 'tierReplaced', message: replacedText(self, successor) }];
   const voters = nodes.filter(({ isLearner }) => !isLearner);
   const spare = voters.filter(({ state }) => state !== 'silent').length - majorityOf(voters.length);
   const stake = spare === 0 ? ' The remaining nodes are the last majority: stop no other node.' : '';

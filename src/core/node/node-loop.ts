@@ -14,6 +14,7 @@
 
 import type { CoordinatorEffect, Requester } from '../leader/effects.ts';
 import type { BrokerRef } from '../leader/messages.ts';
+import { replacedText } from '../leader/replacement.ts';
 import type { ClientRequest } from '../leader/requests.ts';
 import type { ClientFigures } from '../leader/session-requests.ts';
 import { assert, unreachable } from '../primitives/assert.ts';
@@ -28,6 +29,7 @@ import type { ShareBytes } from '../state/budget.ts';
 import { type Command, checkLevel } from '../state/command.ts';
 import type { MetadataState } from '../state/state.ts';
 import { lowestTerm } from '../state/tier/restore.ts';
+import type { Successor } from '../state/tier/succession-state.ts';
 import { AppliedState } from './applied-state.ts';
 import { Coordinator } from './coordinator.ts';
 import type { MasterStanding } from './discovery.ts';
@@ -309,17 +311,25 @@ export class NodeLoop {
    * commit index of the leader.
    */
   isCurrent(now: Instant): boolean {
+    if (this.#coordinator.isReplaced()) return false;
     if (this.#leaderWatch.leading) return this.#coordinator.leads(now);
     return this.#currency.isCurrent(this.#applied.state().appliedIndex, now.monotonicMs);
   }
 
   masterStanding(group: GroupKey, now: Instant): MasterStanding {
+    if (this.#coordinator.isReplaced()) return { kind: 'unproven' };
     return this.#coordinator.discovery.standingOf(group, this.isCurrent(now), now);
   }
 
   status(now: Instant): NodeStatus {
     const heardMsAgo = this.#leaderWatch.heardAgoMs(now.monotonicMs);
-    return nodeStatus(this.#coordinator.place(), this.#raft.status(), heardMsAgo);
+    const status = nodeStatus(this.#coordinator.place(), this.#raft.status(), heardMsAgo);
+    // Raft goes on, to tell the other nodes of the successor. But nothing outside it may act as a leader.
+    return this.#coordinator.isReplaced() ? { ...status, role: 'follower', leader: null } : status;
+  }
+
+  successor(): Successor | null {
+    return this.#coordinator.replacement.successor();
   }
 
   evidence(group: GroupKey, now: Instant): ReturnType<Coordinator['evidenceRows']> {
@@ -374,7 +384,7 @@ export class NodeLoop {
         if (this.#persistOut === null) this.#snapshots.compactIfStaged();
         return;
       case 'request':
-        this.#clients.request({ kind: 'local', requestId: input.requestId }, input.request, now);
+        this.#request({ kind: 'local', requestId: input.requestId }, input.request, now);
         return;
       case 'observed':
         this.#perform(this.#coordinator.observed(input.observation, now));
@@ -391,18 +401,14 @@ export class NodeLoop {
       case 'brokerAnswered':
         this.#perform(this.#coordinator.brokerAnswered(input.askId, input.answer, now));
         return;
-      case 'heartbeatAnswered': {
-        const requester = this.#heartbeats.get(input.heartbeatId);
-        this.#heartbeats.delete(input.heartbeatId);
-        if (requester === undefined) return;
-        this.#out.answer(
-          requester,
-          input.orders.ok ? accepted({ kind: 'orders', orders: input.orders.value }) : input.orders,
-        );
+      case 'heartbeatAnswered':
+        this.#heartbeatAnswered(input);
         return;
-      }
       case 'stalled':
         this.#coordinator.stalled(now);
+        return;
+      case 'otherTier':
+        this.#coordinator.replacement.meet({ rank: input.rank, provenBy: `node ${input.node}` });
         return;
       case 'handOver':
         this.#handOver(now);
@@ -413,6 +419,13 @@ export class NodeLoop {
       default:
         unreachable(input);
     }
+  }
+
+  #heartbeatAnswered({ heartbeatId, orders }: Extract<NodeInput, { kind: 'heartbeatAnswered' }>): void {
+    const requester = this.#heartbeats.get(heartbeatId);
+    this.#heartbeats.delete(heartbeatId);
+    if (requester === undefined) return;
+    this.#out.answer(requester, orders.ok ? accepted({ kind: 'orders', orders: orders.value }) : orders);
   }
 
   #persisted(persistId: number, now: Instant): void {
@@ -437,6 +450,7 @@ export class NodeLoop {
     this.#members.tick(now);
     this.#askHowCurrent(now);
     this.#letInAgain(now);
+    this.#proposeSuccessor(now);
     const isCurrent = this.isCurrent(now);
     const { lateness } = this.#coordinator;
     const { monotonicMs } = now;
@@ -450,6 +464,28 @@ export class NodeLoop {
     this.#coordinator.noteLeader(isLed && hearsLeader, now);
     this.#coordinator.discovery.tick(isLed, now);
     this.#perform(this.#coordinator.tick(now, isCurrent));
+  }
+
+  #request(requester: Requester, request: ClientRequest, now: Instant): void {
+    const successor = this.successor();
+    if (successor === null) this.#clients.request(requester, request, now);
+    else this.#out.answer(requester, refused('noLeader', replacedText(this.#options.raft.self, successor)));
+  }
+
+  /** Nobody waits for the reply: the command is proposed again until it is applied. */
+  #proposeSuccessor(now: Instant): void {
+    const command = this.#coordinator.replacement.takeCommand(now.monotonicMs);
+    if (command === null) return;
+    const { role, leader } = this.#raft.status();
+    if (role === 'leader') this.#perform([{ kind: 'propose', command, requester: null }]);
+    else if (leader !== null) {
+      const message = {
+        kind: 'forward',
+        forwardId: this.#takeId(),
+        request: { type: 'propose', command },
+      } as const;
+      this.#out.push({ kind: 'send', to: leader, message });
+    }
   }
 
   /** A client's request, at the leader. */
@@ -481,11 +517,7 @@ export class NodeLoop {
         this.#perform(this.#coordinator.fromPeer(from, message.message, now));
         return;
       case 'forward':
-        this.#clients.request(
-          { kind: 'peer', node: from, forwardId: message.forwardId },
-          message.request,
-          now,
-        );
+        this.#request({ kind: 'peer', node: from, forwardId: message.forwardId }, message.request, now);
         return;
       case 'forwardReply': {
         const { forwardId, reply } = message;
@@ -655,7 +687,7 @@ export class NodeLoop {
   #noticeLeadership(now: Instant): void {
     const status = this.#raft.status();
     const { term, leader, leaseUntilMs, commitIndex } = status;
-    const leading = mayDecide(status, this.#applied.state());
+    const leading = mayDecide(status, this.#applied.state()) && !this.#coordinator.isReplaced();
     this.#perform(this.#coordinator.leadership({ term: asTerm(term), leader, leading, leaseUntilMs }, now));
     const { leaderChanged, lostHere } = this.#leaderWatch.update(status, now.monotonicMs);
     if (lostHere) this.#out.answerAll(this.#pending.leadershipLost());

@@ -16,6 +16,7 @@ import type { Result } from '../primitives/refusal.ts';
 import type { ControlRequest, ControlResult, ControlTarget } from '../promotion/control.ts';
 import type { PersistBatch, RaftMessage, RaftOptions, RaftSnapshot, RestoredLog } from '../raft/types.ts';
 import type { KeptTail } from '../state/state.ts';
+import type { TierRank } from '../state/tier/succession-state.ts';
 import type { ClockNote } from './tier-clock.ts';
 
 /**
@@ -144,6 +145,8 @@ export type NodeInput =
   | { readonly kind: 'brokerAnswered'; readonly askId: number; readonly answer: BrokerAnswer }
   /** This process was stalled, or its clocks jumped, for this long. It must not suspect any server for that silence. */
   | { readonly kind: 'stalled'; readonly stalledMs: number }
+  /** A node of another tier has answered at the address of the member `node`, and has proven the peer secret. */
+  | { readonly kind: 'otherTier'; readonly node: NodeName; readonly rank: TierRank }
   /** Transfer leadership before a planned stop. */
   | { readonly kind: 'handOver' }
   /** Marks the end of a batch: the loop has received every input that was queued when it asked for `settle`. */

@@ -334,6 +334,10 @@ export const LIMITS = {
    * they grow faster than epochs.
    */
   countsPerRestoredEpoch: 1_000,
+  /** The replaced tiers whose ids a recovered or restored tier remembers: the first one, and the most recent ones. */
+  predecessors: 8,
+  /** The Redis groups at whose servers the plan of a restore tests its secrets. */
+  groupsTestedForRestore: 32,
   /** Bytes of an old master's unreplicated writes that are parsed before yielding to the event loop. */
   tailBytesParsedAtOnce: 1024 * 1024,
   nameCharacters: 127,

@@ -19,7 +19,7 @@ import {
 } from '../detection/message-parts.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { groupAccessSchema } from '../state/groups/access-state.ts';
-import type { ServerAccounts } from '../state/groups/accounts.ts';
+import { controllingTierSchema, type ServerAccounts } from '../state/groups/accounts.ts';
 import { serverAsFoundSchema, usersInSchema } from '../state/groups/as-found.ts';
 import {
   FILE_ACTION_SCHEMAS,
@@ -53,7 +53,7 @@ const accountsSchema: z.ZodType<ServerAccounts> = z.object({
   marksRoom: z.boolean().optional(),
   access: groupAccessSchema.optional(),
   keepsAdministrator: z.boolean().optional(),
-  tier: z.object({ id: z.string(), claim: z.enum(['adoption', 'restore']).nullable() }).optional(),
+  tier: controllingTierSchema.optional(),
   upstreams: z
     .array(
       z.object({

@@ -9,6 +9,7 @@ import type { Message } from '../detection/message-parts.ts';
 import type { GroupKey, Lineage } from '../primitives/identifiers.ts';
 import type { BrokerGroup } from '../state/state.ts';
 import { countSchema } from '../state/state-parts.ts';
+import { tierRankSchema } from '../state/tier/succession-state.ts';
 
 /** The facts that a driver has read from the server at one address. */
 export const serverIdentitySchema = z.object({
@@ -23,9 +24,12 @@ export const serverIdentitySchema = z.object({
   keeper: z.enum(['own', 'none', 'other']),
   /**
    * The id of another pollux installation, found on the server. `hasSteered`: that installation has controlled this
-   * process; otherwise the id came from the configuration file.
+   * process; otherwise the id came from the configuration file. `rank` is set if the server has a signed one. A
+   * predecessor from which this tier may take the server is not listed.
    */
-  otherTier: z.object({ id: z.string(), hasSteered: z.boolean() }).nullable(),
+  otherTier: z
+    .object({ id: z.string(), hasSteered: z.boolean(), rank: tierRankSchema.optional() })
+    .nullable(),
   /**
    * The group that the server's data belongs to, according to a marker that this pollux installation wrote into the
    * data.

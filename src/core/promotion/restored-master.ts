@@ -6,6 +6,7 @@
  */
 import type { ServerReport } from '../detection/evidence.ts';
 import type { ReplicaId } from '../primitives/identifiers.ts';
+import { LIMITS } from '../primitives/limits.ts';
 import type { BrokerGroup, RestoredEpochs } from '../state/state.ts';
 
 export type RankedServer = {
@@ -31,6 +32,10 @@ const unprovable = (detail: string): RestoredMaster => ({ kind: 'unprovable', de
 const isEmpty = ({ kind }: Pick<BrokerGroup, 'kind'>, { offset, holds, role }: ServerReport): boolean =>
   role === 'slave' && offset === 0n && (kind === 'http' || holds?.keys === 0);
 
+/** Whether the master's rank has leapt since the backup, as the version of a sync set does with each restore. */
+const followsUnknownRestore = ({ rank }: RankedServer, known: RestoredEpochs): boolean =>
+  rank !== null && rank - known.rank >= LIMITS.countsPerRestoredEpoch;
+
 /**
  * Whether the master holds every acknowledged write of this server. Each epoch began with the acknowledged writes of
  * all earlier epochs.
@@ -41,6 +46,9 @@ function isCovered(
   rivals: readonly RankedServer[],
   known: RestoredEpochs,
 ): boolean {
+  // An operator may have promoted that master while this server went on acknowledging writes for the replaced tier.
+  if (followsUnknownRestore(master, known) && report.lineage !== master.report.lineage)
+    return report.lineage === master.report.secondLineage && report.offset <= master.report.secondOffset;
   const rival = rivals.find((one) => one.report.lineage === report.lineage);
   if (rival !== undefined) return rival.rank !== null && master.rank !== null && rival.rank < master.rank;
   if (report.lineage === master.report.lineage) return true;

@@ -75,6 +75,8 @@ const SHARE_OF: Readonly<Record<FieldName, StateShare | null>> = {
   brokersRevision: null,
   featureLevel: null,
   restoredEpoch: null,
+  predecessors: null,
+  successor: null,
   behaviourFlags: null,
   appliedIndex: null,
   appliedTerm: null,

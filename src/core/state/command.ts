@@ -42,6 +42,7 @@ import { HISTORY_COMMANDS } from './tier/history-commands.ts';
 import { MEMBER_COMMANDS } from './tier/members.ts';
 import { RESTORE_COMMANDS } from './tier/restore.ts';
 import { STOP_COMMANDS } from './tier/stops.ts';
+import { SUCCESSION_COMMANDS } from './tier/succession.ts';
 import { TIER_COMMANDS } from './tier/tier.ts';
 import { TOKEN_COMMANDS } from './tier/tokens.ts';
 import { QUEUE_CHANGE_COMMANDS } from './tier/topic-changes.ts';
@@ -83,6 +84,7 @@ const [first, ...others] = [
   ...ROTATION_COMMANDS,
   ...SCHEDULE_COMMANDS,
   ...RESTORE_COMMANDS,
+  ...SUCCESSION_COMMANDS,
   ...BROKER_SET_COMMANDS,
   ...UPGRADE_COMMANDS,
 ] as const;

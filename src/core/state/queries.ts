@@ -49,9 +49,21 @@ export const findReplica = (group: BrokerGroup, id: ReplicaId): Replica | null =
 export const masterOf = (group: BrokerGroup): Replica | null =>
   group.master === null ? null : findReplica(group, group.master);
 
-/** Whether another pollux tier has taken over most of the group's servers. This tier then controls none of them. */
-export const isLostToOtherTier = ({ replicas }: BrokerGroup): boolean =>
-  2 * replicas.filter(({ stranger }) => stranger === 'otherTier').length > replicas.length;
+/**
+ * Whether another pollux tier has taken over most of the group's servers. This tier then controls none of them. A server
+ * that has been away since a restore does not count, because this tier has never had it.
+ */
+export function isLostToOtherTier(group: BrokerGroup): boolean {
+  if (!group.replicas.some(isOfOtherTier)) return false;
+  const own = group.replicas.filter((replica) => !isAwaySinceRestore(group, replica));
+  return 2 * own.filter(isOfOtherTier).length > own.length;
+}
+
+const isOfOtherTier = ({ stranger }: Replica): boolean => stranger === 'otherTier';
+
+/** Whether a restored group has got its master without this server, and has not admitted the server since. */
+export const isAwaySinceRestore = ({ restored, master }: BrokerGroup, { incarnation }: Replica): boolean =>
+  restored !== undefined && master !== null && incarnation === null;
 
 /**
  * True if the server at the master's address is not this tier's master. Clients are then not given that

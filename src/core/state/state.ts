@@ -76,6 +76,7 @@ import {
   wallMsSchema,
 } from './state-parts.ts';
 import { kafkaNoteSchema, settledOnKafkaSchema } from './tier/kafka-notes.ts';
+import { predecessorsSchema, SUCCESSION_LEVEL, successorSchema } from './tier/succession-state.ts';
 
 // The tier itself.
 
@@ -349,6 +350,8 @@ export const restoredEpochsSchema = z.strictObject({
   /** The servers whose files still held the accounts of the first release, with the same passwords on all servers. */
   withSharedAccounts: z.array(replicaIdSchema).max(LIMITS.replicasPerGroup).optional(),
   retained: replicaListSchema.optional(),
+  /** The master at the time of the backup. It proves nothing, and only appears in the event `+switch-master`. */
+  master: replicaIdSchema.optional(),
 });
 export type RestoredEpochs = Replicated<typeof restoredEpochsSchema>;
 
@@ -799,6 +802,10 @@ export const STATE_FIELDS = {
    * 0.
    */
   restoredEpoch: fromLevel(2, single(epochSchema, epoch(0))),
+  /** The tiers that this one has replaced by a recovery or a restore (`tier/succession.ts`). */
+  predecessors: fromLevel(SUCCESSION_LEVEL, single<readonly string[]>(predecessorsSchema, [])),
+  /** The tier that has replaced this one. Once it is set, no node manages a broker or names a master. */
+  successor: fromLevel(SUCCESSION_LEVEL, single(successorSchema.nullable(), null)),
   /** Always empty. The field remains because older releases write it into snapshots. */
   behaviourFlags: behaviourFlags(),
   /** The index of the last log entry that was applied. */

@@ -2,12 +2,16 @@
 import { Readable } from 'node:stream';
 import { backupChunks } from '../../backup/backup-file.ts';
 import { RESTORE_COMMAND_TYPES, type RestoreCommand } from '../../backup/restore-plan.ts';
+import { restoresRedisGroup } from '../../backup/server-tests.ts';
+import type { ServerTest } from '../../contract/backup.ts';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
 import { allowingCollisions } from '../../core/state/broker-names/collisions.ts';
 import { type Command, commandSchema } from '../../core/state/command.ts';
+import { accountsOf, type ServerAccounts, SHARED_ACCOUNTS } from '../../core/state/groups/accounts.ts';
 import { type HttpListenerPorts, propose, readBarrier, serve, serveBody } from '../endpoint.ts';
+import { requireServers } from './group-access.ts';
 
 /** The backups that each listener is sending. They are limited, because each keeps its view of the state in memory. */
 const SENDING = new WeakMap<HttpListenerPorts, Set<Readable>>();
@@ -43,6 +47,27 @@ const isStep = (command: Command): command is RestoreCommand =>
     ? command.preferredMaster === null && command.watchOnly === (command.restored === undefined)
     : !('author' in command) && RESTORE_COMMAND_TYPES.some((type) => type === command.type);
 
+async function testServers(ports: HttpListenerPorts, commands: readonly Command[]) {
+  const servers = requireServers(ports);
+  if (!servers.ok) return servers;
+  const groups = commands.filter(restoresRedisGroup).slice(0, LIMITS.groupsTestedForRestore);
+  const tests = groups.flatMap(({ key: group, replicas, access, restored }) =>
+    replicas.map(async ({ id, endpoints }): Promise<ServerTest> => {
+      const usual = accountsOf(ports.nodeApi.state(), null, id);
+      const fileVersion = restored?.withSharedAccounts?.includes(id) ? SHARED_ACCOUNTS : usual.version;
+      const accounts: ServerAccounts = { ...usual, fileVersion, access };
+      const found = await servers.value.testTakeover({
+        group,
+        replica: id,
+        address: endpoints.client,
+        accounts,
+      });
+      return { group, server: id, ...found };
+    }),
+  );
+  return { ...accepted({ refusals: [], servers: await Promise.all(tests) }), lookedOnly: true } as const;
+}
+
 export const restore = serveBody(ENDPOINTS.restore, async ({ body, by, ports }) => {
   if (body.tierId !== ports.nodeApi.state().tierId) {
     const why = 'The plan was made for another tier than that of this node; name nodes of one tier only.';
@@ -58,6 +83,7 @@ export const restore = serveBody(ENDPOINTS.restore, async ({ body, by, ports }) 
     }
     commands.push(allowingCollisions(ports.nodeApi.state(), 'by' in command ? { ...command, by } : command));
   }
+  if (body.testOnly) return testServers(ports, commands);
   const results = await Promise.all(commands.map((command) => propose(ports, command)));
   return accepted({ refusals: results.map((result) => (result.ok ? null : result.refusal)) });
 });

@@ -19,6 +19,7 @@ import { z } from 'zod';
 import type { NodeName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { addressSchema, countSchema, nodeNameSchema } from '../../core/state/state-parts.ts';
+import { type TierRank, tierRankSchema } from '../../core/state/tier/succession-state.ts';
 
 const NONCE_BYTES = 32;
 const PROOF_BYTES = 32;
@@ -29,6 +30,8 @@ export type Hello = {
   /** Whom the dialler means to reach; the acceptor repeats the name of the dialler. */
   readonly to: string;
   readonly tierId: string | null;
+  /** The rank of the sender's tier, by which a replaced tier recognises its successor. Older releases send none. */
+  readonly rank?: TierRank | undefined;
   /** The sender's version of pollux; null for the first release, which does not send it. */
   readonly release: string | null;
   /** The highest feature level that the sender supports; 0 for the first release. */
@@ -49,6 +52,7 @@ const helloSchema = z.object({
   node: nodeNameSchema,
   to: z.string().max(LIMITS.nameCharacters),
   tierId: z.string().max(LIMITS.opaqueCharacters).nullable(),
+  rank: tierRankSchema.optional(),
   release: z.string().max(LIMITS.nameCharacters).nullable().default(null),
   featureLevel: countSchema.default(0),
   tierLevel: countSchema.default(0),
@@ -118,11 +122,14 @@ export const isProof = (payload: Buffer, expected: Buffer): boolean =>
 export const toldCode = (code: PeerRefusal, { featureLevel }: Hello): PeerRefusal =>
   code === 'featureLevel' && featureLevel === 0 ? 'protocolVersion' : code;
 
+export const areOfTwoTiers = (own: Hello, theirs: Hello): boolean =>
+  own.tierId !== null && theirs.tierId !== null && own.tierId !== theirs.tierId;
+
 /** Why two nodes must not talk to each other, apart from a wrong secret. Null if there is no such reason. */
 export function objectionTo(own: Hello, theirs: Hello): PeerRefusal | null {
   if (theirs.protocolVersion !== own.protocolVersion) return 'protocolVersion';
   if (theirs.node === own.node) return 'duplicateName';
   if (theirs.featureLevel < own.tierLevel || own.featureLevel < theirs.tierLevel) return 'featureLevel';
-  if (own.tierId !== null && theirs.tierId !== null && own.tierId !== theirs.tierId) return 'otherTier';
+  if (areOfTwoTiers(own, theirs)) return 'otherTier';
   return null;
 }

@@ -22,6 +22,7 @@ import {
 } from './connection.ts';
 import { bareFrame, FRAME, type Frame, frameOf, jsonFrame } from './frames.ts';
 import {
+  areOfTwoTiers,
   type Hello,
   isProof,
   objectionTo,
@@ -101,6 +102,8 @@ type PeerLinkOptions = {
   readonly objection: (theirs: Hello) => PeerRefusal | null;
   /** Called when the peer, having proven the secret, says that this node was removed or replaced. */
   readonly onRetired: () => void;
+  /** Called when a node of another tier answers at the peer's address, and has proven the secret. */
+  readonly onOtherTier?: (theirs: Hello) => void;
   readonly secret: string;
   readonly tls?: PeerTls | null | undefined;
   /** A fresh hello, with a nonce of its own. */
@@ -349,7 +352,9 @@ export class PeerLink {
     const { secret, peer, hello } = this.#options;
     const hellos = { dialler: stage.hello, acceptor: stage.theirHello };
     const binding = connection.channelBinding();
-    const objection = !isProof(payload, proofOf(secret, 'acceptor', hellos, binding))
+    const isProven = isProof(payload, proofOf(secret, 'acceptor', hellos, binding));
+    if (isProven && areOfTwoTiers(hello(), stage.theirs)) this.#options.onOtherTier?.(stage.theirs);
+    const objection = !isProven
       ? 'wrongSecret'
       : (objectionTo(hello(), stage.theirs) ??
         (stage.theirs.node === peer ? this.#options.objection(stage.theirs) : 'otherNode'));

@@ -40,10 +40,15 @@ export type TcpTransportOptions = {
   readonly membership?: {
     readonly known: () => KnownMembers;
     /** What this node says of itself in a handshake. */
-    readonly own: () => Pick<Hello, 'admittedIndex' | 'address'>;
+    readonly own: () => Pick<Hello, 'admittedIndex' | 'address' | 'rank'>;
     /** Called when a peer says that this node was removed or replaced. */
     readonly onRetired: (saidBy: NodeName) => void;
   };
+  /**
+   * Called when this node dials a peer, and a node of another tier proves the secret there. Incoming connections never
+   * count, because a rehearsal with copies of the configuration files dials the production nodes.
+   */
+  readonly onOtherTier?: (peer: NodeName, theirs: Hello) => void;
   /** The peer secret, which is the same on all nodes. It should have at least 16 random bytes. */
   readonly secret: string;
   readonly tls?: PeerTls | null;
@@ -273,6 +278,7 @@ class Transport implements TcpTransport {
         addresses: () => this.#roster.addressesOf(peer),
         hello: () => this.#helloTo(peer),
         objection: (theirs) => this.#roster.retirementOf(theirs),
+        onOtherTier: (theirs) => this.#options.onOtherTier?.(peer, theirs),
         onRetired: () => this.#membership.onRetired(peer),
       });
       this.#links.set(peer, link);

@@ -72,3 +72,21 @@ export async function withUsersRestored(
   const restored = boot.hasSavedUsers ? await restore(context, outcome.report) : outcome;
   return restored.kind === 'done' ? { ...outcome, ...restored, wasUnfenced: boot.wasUnfenced } : restored;
 }
+
+/**
+ * Runs `revoke`, and then saves this tier's marks in the file of a server that it has taken from a predecessor. Otherwise
+ * the server would boot with the predecessor's mark, and a predecessor that returns would overwrite its data.
+ */
+export async function withMarksSaved(
+  context: ActionContext,
+  revoke: () => Promise<ControlOutcome>,
+): Promise<ControlOutcome> {
+  const outcome = await revoke();
+  const { succession, claim } = context.target.tier ?? {};
+  const isTakeover = succession !== undefined && (claim === 'restore' || succession.wasAway);
+  if (outcome.kind !== 'done' || !isTakeover) return outcome;
+  const session = await context.session();
+  const written = session.ok ? await writeServerFile(context, session.value, {}) : session;
+  // A file that cannot be written must not keep the group without a master.
+  return written.ok || written.reason === 'refused' ? outcome : failed(written);
+}

@@ -12,7 +12,14 @@ import { DATA_MARK_LIBRARY, readDataMark } from '../data-mark.ts';
 import { countKeys, type InfoFields, integerField, REPORT_SECTIONS } from '../info-report.ts';
 import { MIN_REPLICAS_OUT_OF_REACH } from '../limits.ts';
 import { failed, type Step, type Stop, stop, taken } from '../outcome.ts';
-import { otherTierMarks, refuseLivingTier, tierMark, tierOfMark } from '../tier-mark.ts';
+import {
+  isInherited,
+  otherTierMarks,
+  provenRanks,
+  refuseLivingTier,
+  tierMark,
+  tierOfMark,
+} from '../tier-mark.ts';
 import type { ActionContext } from './context.ts';
 
 /**
@@ -96,7 +103,10 @@ async function readIdentity(
   const report = reportFrom(fields.value);
   if (!report.ok) return report;
   const names = users.ok ? users.value : [];
-  const [otherMark] = otherTierMarks(names, tierId);
+  const inherits = target.tier !== undefined && isInherited(settings.steeringSecret, target.tier, names);
+  const otherMarks = inherits ? [] : otherTierMarks(names, tierId);
+  const [otherMark] = otherMarks;
+  const [rank] = provenRanks(settings.steeringSecret, otherMarks);
   const hasSteered = names.some((name) => sessionOrderOf(name) !== null);
   const unknownKeeper = users.ok && !names.includes(KEEPER_USER) ? 'none' : 'other';
   return taken({
@@ -104,10 +114,11 @@ async function readIdentity(
     keys: asCount(countKeys(fields.value)),
     unsavedChanges: asCount(integerField(fields.value, 'rdb_changes_since_last_save')),
     keeper: knowsKeeper ? 'own' : unknownKeeper,
-    otherTier: otherMark === undefined ? null : { id: tierOfMark(otherMark), hasSteered },
+    otherTier:
+      otherMark === undefined ? null : { id: tierOfMark(otherMark), hasSteered, ...(rank && { rank }) },
     dataOf: mark.ok && mark.value?.tierId === tierId ? mark.value.group : null,
     isFenced: fence.ok && fence.value[1] === MIN_REPLICAS_OUT_OF_REACH,
-    wasSteered: wasSteered(fields.value),
+    wasSteered: wasSteered(fields.value) || (inherits && hasSteered),
     hasJustStartedEmpty: hasJustStartedEmpty(fields.value, lastConfigFile),
     isOneOfSeveral: processes.some((process) => process !== report.value.incarnation),
   });

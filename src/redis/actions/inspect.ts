@@ -8,7 +8,7 @@ import type { Carry } from '../../core/promotion/server-profile.ts';
 import { SHARED_ACCOUNTS } from '../../core/state/groups/accounts.ts';
 import { syncSetVersionOf } from '../access-rules.ts';
 import { withAsFound } from '../as-found.ts';
-import { type ControlConnection, openOwner, openSession } from '../control-connection.ts';
+import { type ControlConnection, checkTakeover, openOwner, openSession } from '../control-connection.ts';
 import { isTurnedAway } from '../dial-failures.ts';
 import { countKeys, type InfoFields, majorVersion, serverReport, versionOf } from '../info-report.ts';
 import { lackProblem, tryCommands, unknownCommandIn, WATCH_ADVICE } from '../needed-commands.ts';
@@ -291,6 +291,8 @@ export async function readGrant(context: ActionContext): Promise<ControlOutcome>
   if (!session.ok) return failed(session);
   const users = await session.value.askForStrings(['ACL', 'USERS']);
   if (!users.ok) return failed(users);
+  const free = await checkTakeover(session.value, context.settings, context.target, users.value);
+  if (!free.ok) return failed(free);
   const report = await session.value.report();
   if (!report.ok) return failed(report);
   const [syncSetVersion] = users.value

@@ -55,6 +55,13 @@ const masterOfEpoch = (group: BrokerGroup): Replica => {
   return master;
 };
 
+/**
+ * The old master to announce when a restored group gets its first one; null for any other group. The backup may be older
+ * than the master that clients use, so the switch is announced even if it names the same server twice.
+ */
+export const masterBeforeRestore = (group: BrokerGroup): Replica | null =>
+  group.restored?.master === undefined ? null : findReplica(group, group.restored.master);
+
 export function eventsOf(change: Change): readonly Publication[] {
   const { name, before, after, quorum } = change;
   const tell = (channel: string, payload: string): Publication => ({ channel, payload, masterName: name });
@@ -62,8 +69,10 @@ export function eventsOf(change: Change): readonly Publication[] {
     return before === null ? [] : [tell('-monitor', masterText(name, masterOfEpoch(before)))];
   const master = masterOfEpoch(after);
   if (before === null) {
+    const old = masterBeforeRestore(after);
     return [
       tell('+monitor', `${masterText(name, master)} quorum ${quorum}`),
+      ...(old === null ? [] : [tell(SWITCH_CHANNEL, switchText(name, old, master))]),
       ...slaves(after).map((slave) => tell('+slave', slaveText(name, slave, master))),
     ];
   }

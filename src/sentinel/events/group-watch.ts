@@ -27,7 +27,7 @@ export type GroupWatchPorts = {
   readonly quorum: () => number;
   readonly hasSubscribers: () => boolean;
   readonly publish: (publications: readonly Publication[]) => void;
-  readonly notices: Pick<SwitchNotices, 'follow' | 'forget'>;
+  readonly notices: Pick<SwitchNotices, 'follow' | 'appeared' | 'forget'>;
   /** Called if building an event throws. The node keeps running. */
   readonly onBug: (error: Error, what: string) => void;
 };
@@ -128,6 +128,9 @@ export class GroupWatch {
     else this.#known.set(key, after);
     if (before !== null && after !== null)
       this.#ports.notices.follow(this.#ports.directory.nameOf(after), before, after);
+    // A node that replays its log after a start meets restores of long ago.
+    if (before === null && after !== null && this.#ports.nodeApi.isCurrent())
+      this.#ports.notices.appeared(this.#ports.directory.nameOf(after), after);
     const named = after ?? before;
     if (named === null || !this.#ports.hasSubscribers()) return;
     const old = before === null ? null : lastMaster(before);

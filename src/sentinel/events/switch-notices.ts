@@ -12,7 +12,7 @@ import { findReplica } from '../../core/state/queries.ts';
 import type { BrokerGroup, Replica } from '../../core/state/state.ts';
 import { lastMaster } from '../records.ts';
 import type { Session } from '../users.ts';
-import { type Publication, SWITCH_CHANNEL, switchText } from './group-events.ts';
+import { masterBeforeRestore, type Publication, SWITCH_CHANNEL, switchText } from './group-events.ts';
 
 /**
  * Clients whose connections were closed have found the new master by themselves within this time.
@@ -25,6 +25,12 @@ export const RECONNECTED_AFTER_MS = 1_000;
  * @internal Exported for tests.
  */
 export const DELAYED_PER_GROUP = 4;
+
+/**
+ * A recovery restarts the last node, and ioredis subscribes there again only once a minute.
+ * @internal Exported for tests.
+ */
+export const RESUBSCRIBED_AFTER_MS = 62_000;
 
 export const isDetector = ({ channels, patterns, hasQueried }: Session): boolean =>
   !hasQueried && patterns.size === 0 && channels.size === 1 && channels.has(SWITCH_CHANNEL);
@@ -50,6 +56,8 @@ export class SwitchNotices {
   readonly #announced = new Map<GroupKey, Replica>();
   /** The events that wait for `#reconnecting` to end, oldest first. */
   readonly #delayed = new Map<GroupKey, readonly (() => void)[]>();
+  /** The timers that repeat the announcement of a restored group's master, at most one a group. */
+  readonly #repeats = new Map<GroupKey, NodeJS.Timeout>();
   /** Runs while the clients of any group may be reconnecting. */
   #reconnecting: NodeJS.Timeout | null = null;
 
@@ -76,6 +84,7 @@ export class SwitchNotices {
       this.#announced.set(key, to);
     }
     if (from.id === to.id) return;
+    this.#cancelRepeat(key);
     const publish = this.#ports.detectorsNow();
     const send = (): void =>
       publish({ channel: SWITCH_CHANNEL, payload: switchText(masterName, from, to), masterName });
@@ -86,11 +95,32 @@ export class SwitchNotices {
     }
   }
 
+  /** Announces a restored group's first master, and once more for the detectors that have yet to subscribe again. */
+  appeared(masterName: string, group: BrokerGroup): void {
+    const { key } = group;
+    const from = masterBeforeRestore(group);
+    if (from === null) return;
+    const payload = switchText(masterName, from, lastMaster(group));
+    const announce = (): void => {
+      const publish = this.#ports.detectorsNow();
+      this.#delay(key, () => publish({ channel: SWITCH_CHANNEL, payload, masterName }));
+    };
+    announce();
+    this.#repeats.set(key, setTimeout(announce, RESUBSCRIBED_AFTER_MS));
+  }
+
+  #cancelRepeat(key: GroupKey): void {
+    clearTimeout(this.#repeats.get(key));
+    this.#repeats.delete(key);
+  }
+
   forget(key: GroupKey): void {
+    this.#cancelRepeat(key);
     this.#announced.delete(key);
   }
 
   stop(): void {
+    for (const key of this.#repeats.keys()) this.#cancelRepeat(key);
     clearTimeout(this.#reconnecting ?? undefined);
   }
 
@@ -103,7 +133,7 @@ export class SwitchNotices {
   }
 
   #awaitReconnects(): void {
-    this.stop();
+    clearTimeout(this.#reconnecting ?? undefined);
     this.#reconnecting = setTimeout(() => {
       this.#reconnecting = null;
       for (const key of this.#delayed.keys()) this.#sendDelayed(key);

@@ -52,3 +52,10 @@ test('the master of the backup is not believed while the other IDC is silent', (
   ]);
   assert.match(answer.kind === 'found' ? '' : answer.detail, /^b1, b2 cannot be read/);
 });
+
+test('after a recovery that the backup does not know, the old side may have acknowledged writes too', () => {
+  const leapt = 60_000_000_001;
+  assert.match(found({}, leapt), /^m may hold/);
+  assert.match(found({ lineage: lineage('L2') }, leapt), /^m may hold/);
+  assert.equal(found({ lineage: lineage('L2'), offset: 50n }, leapt), B1);
+});

@@ -70,6 +70,10 @@ export const everyCommand: { readonly [Type in Command['type']]: Extract<Command
     directoryId: 'directory-1',
   },
   'tier.raiseLevel': { type: 'tier.raiseLevel', level: 1 },
+  'tier.noteSuccessor': {
+    type: 'tier.noteSuccessor',
+    successor: { rank: { id: 'later', origin: 'tier', epoch: epoch(70_000_000) }, provenBy: 'node pollux-b' },
+  },
   'restore.begin': { type: 'restore.begin', epoch: epoch(9), detail: '', by: '', wallMs: 1 },
   'restore.master': {
     type: 'restore.master',

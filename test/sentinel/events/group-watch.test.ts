@@ -23,7 +23,7 @@ function watched(t: { after(act: () => void): void }) {
     quorum: () => 2,
     hasSubscribers: () => true,
     publish: (publications) => told.push(...publications.map((one) => `${one.channel} ${one.payload}`)),
-    notices: { follow: () => undefined, forget: () => undefined },
+    notices: { follow: () => undefined, appeared: () => undefined, forget: () => undefined },
     onBug: (error) => {
       throw error;
     },

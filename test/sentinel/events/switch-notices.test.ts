@@ -10,6 +10,7 @@ import type { BrokerGroup } from '../../../src/core/state/state.ts';
 import {
   DELAYED_PER_GROUP,
   RECONNECTED_AFTER_MS,
+  RESUBSCRIBED_AFTER_MS,
   SwitchNotices,
 } from '../../../src/sentinel/events/switch-notices.ts';
 import { first, groupWith, NAME, second, third } from './group-life.ts';
@@ -113,4 +114,15 @@ test('a follower announces a planned move once its clients have reconnected', (t
   assert.deepEqual([step(planned(second)), step(promote(second, [third])), step(activate())].flat(), []);
   t.mock.timers.tick(RECONNECTED_AFTER_MS);
   assert.deepEqual(told, [`${first}>${second}`]);
+});
+
+test("a restored group's master is announced, and again when detectors have subscribed anew", (t) => {
+  const { group, notices, told } = noticed(t, false);
+  notices.appeared(NAME, group());
+  notices.appeared(NAME, { ...group(), restored: { rank: 1, lineages: [], master: second } });
+  for (const waitMs of [0, RESUBSCRIBED_AFTER_MS]) {
+    t.mock.timers.tick(waitMs);
+    t.mock.timers.tick(RECONNECTED_AFTER_MS);
+    assert.deepEqual(told.splice(0), [`${second}>${first}`]);
+  }
 });

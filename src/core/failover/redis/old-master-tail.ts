@@ -12,6 +12,7 @@ import { statePerReplica } from '../../leader/feature-state.ts';
 import type { GroupRun } from '../../leader/group-run.ts';
 import type { Incarnation, ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
+import { findReplica, isAwaySinceRestore } from '../../state/queries.ts';
 import type { BrokerGroup, EpochRecord, KeptTail } from '../../state/state.ts';
 import { findMove } from '../../state/tier/history.ts';
 import { addStep } from './detection/records.ts';
@@ -36,6 +37,24 @@ function cutOffBy(group: BrokerGroup, replica: ReplicaId, report: ServerReport):
   return next !== undefined && report.role === 'master' && report.offset > next.cut ? next : null;
 }
 
+/**
+ * Like {@link cutOffBy}, for a master of the tier that this one has replaced, whose epochs are not on record. That tier may
+ * have failed over once more: its master's backlog then continues the stream from which this tier's master took over.
+ */
+function cutOffByRestore(
+  group: BrokerGroup,
+  id: ReplicaId,
+  report: ServerReport,
+): Pick<EpochRecord, 'epoch' | 'cut'> | null {
+  const { retained, epoch } = group;
+  const replica = findReplica(group, id);
+  if (retained === undefined || replica === null || !isAwaySinceRestore(group, replica)) return null;
+  const hasBranched = report.secondLineage === retained.cutLineage;
+  if (report.role !== 'master' || (report.lineage !== retained.cutLineage && !hasBranched)) return null;
+  const cut = hasBranched && report.secondOffset < retained.cut ? report.secondOffset : retained.cut;
+  return report.offset > cut ? { epoch, cut } : null;
+}
+
 /** Starts saving an old master's unreplicated writes, if it has any. Returns true if its fence must wait for that. */
 export function keepsTail(
   context: Context,
@@ -47,7 +66,7 @@ export function keepsTail(
   // Another node may see the server return first. The leader's own last report is then from before the writes.
   const report = context.freshReport(group, replica, now);
   if (group.kind !== 'redis' || report === null) return false;
-  const epochRecord = cutOffBy(group, replica, report);
+  const epochRecord = cutOffBy(group, replica, report) ?? cutOffByRestore(group, replica, report);
   if (epochRecord === null || tailsTriedOf(run).get(replica) === report.incarnation) return false;
   const { incarnation: expectedIncarnation, lineage } = report;
   const action = {

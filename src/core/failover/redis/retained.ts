@@ -7,6 +7,7 @@ import { aboutServer } from '../../alerts/subject.ts';
 import type { Context } from '../../leader/context.ts';
 import type { GroupRun } from '../../leader/group-run.ts';
 import { commandFor } from '../../primitives/command-line.ts';
+import { counted } from '../../primitives/figure-text.ts';
 import type { ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import type { ServerRead } from '../../promotion/coverage.ts';
@@ -14,6 +15,7 @@ import { isEmpty, keysOf } from '../../promotion/holdings.ts';
 import { retainedOf } from '../../state/groups/restarts.ts';
 import { acknowledgingCount, activeSyncSet } from '../../state/queries.ts';
 import type { BrokerGroup, Replica } from '../../state/state.ts';
+import { findMove } from '../../state/tier/history.ts';
 import { whyUnread } from './detection/shortfall.ts';
 import { keepsTail } from './old-master-tail.ts';
 
@@ -23,10 +25,16 @@ function alertText(context: Context, group: BrokerGroup, { id, endpoints }: Repl
   const answer = keys === null ? 'answers' : `holds ${keys} keys`;
   const set = activeSyncSet(group);
   const isBlocked = set !== null && acknowledgingCount(set) > set.members.length;
+  const move = findMove(context.state(), group.key, group.epoch);
   const degrade = commandFor(group, 'group set', { 'on-shortage': 'degrade' });
   return [
     `${id} (${endpoints.client}) is retained: it may hold writes that the master lacks, so it stays fenced and does not replicate.`,
     `It ${report === null ? whyUnread(context, group, id, now) : answer}.`,
+    ...(move?.tail?.replica === id
+      ? [
+          `${counted(move.tail.writes, 'write')} of it that the master lacks can be read with '${commandFor(group, 'group tail show')}'.`,
+        ]
+      : []),
     ...(isBlocked
       ? [`Too few slaves are left to acknowledge any write; '${degrade}' lets writes go on meanwhile.`]
       : []),
@@ -48,9 +56,21 @@ const isFenced = (group: BrokerGroup, run: GroupRun, { replica, report }: Server
   report.role === 'slave' &&
   !group.replicas.some(({ endpoints }) => endpoints.replication === report.follows?.address);
 
-function hasNothingToLose(group: BrokerGroup, read: ServerRead): boolean {
+/** Whether a retained server still runs as a master, although it has been told to stop. */
+export const resistsFence = (context: Context, group: BrokerGroup, id: ReplicaId, now: Instant): boolean =>
+  retainedOf(group).includes(id) &&
+  context.freshReport(group, id, now)?.role === 'master' &&
+  context.alerts.find('brokerRefused', aboutServer(group.key, id)) !== null;
+
+function hasNothingToLose(context: Context, group: BrokerGroup, read: ServerRead): boolean {
   const { lineage, offset } = read.report;
-  return isEmpty(group, read) || (lineage === group.retained?.cutLineage && offset <= group.retained.cut);
+  if (isEmpty(group, read)) return true;
+  if (lineage === group.retained?.cutLineage && offset <= group.retained.cut) return true;
+  // A master that was cut off keeps pinging its slaves, which advances their offsets without any write.
+  const tail = findMove(context.state(), group.key, group.epoch)?.tail ?? null;
+  if (tail === null || !tail.complete || tail.lineage !== lineage) return false;
+  if (lineage !== group.retained?.cutLineage) return false;
+  return tail.writes + tail.perhapsExpiries === 0 && offset <= tail.offset;
 }
 
 function driveRetainedServer(
@@ -67,7 +87,7 @@ function driveRetainedServer(
       context.control(group, run, replica, { kind: 'revoke', killClients: true, prepare: false }, now);
     return;
   }
-  if (!hasNothingToLose(group, { replica, report }) || context.awaitsProposal(run, now)) return;
+  if (!hasNothingToLose(context, group, { replica, report }) || context.awaitsProposal(run, now)) return;
   const { key, epoch } = group;
   context.propose(
     run,

@@ -150,8 +150,11 @@ function divergedMessage({ name, brokers }: BrokerSet): string | null {
       : [],
   );
   if (findings.length === 0) return null;
+  const why = [...brokers.values()].some(({ fork }) => fork?.retainedAfterEpoch !== undefined)
+    ? 'The tier that this one has replaced may have acknowledged those messages'
+    : 'The epoch files do not show that RocketMQ would truncate those messages';
   return (
-    `${findings.join(' ')} The epoch files do not show that RocketMQ would truncate those messages, so the nodes keep such a broker out of the sync state set. ` +
+    `${findings.join(' ')} ${why}, so the nodes keep such a broker out of the sync state set. ` +
     "Stop it, move everything but brokerIdentity out of its store directory, and start it. It then copies the master's log, and rejoins by itself."
   );
 }

@@ -14,6 +14,7 @@ import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { refused } from '../../primitives/refusal.ts';
 import type { BrokerCandidate, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
+import { highestPlausibleEpoch, type SetEpochs } from '../../state/rocketmq/restored-epochs.ts';
 import type { BrokerHeartbeat, KnownHeartbeat } from './evidence.ts';
 import { closedIdcs } from './records.ts';
 import type { SetContext, SetRun } from './set-context.ts';
@@ -46,27 +47,20 @@ export type ReadBroker = {
   readonly byHeartbeat?: { readonly why: string; readonly ageMs: number; readonly grows: boolean };
 };
 
-type ChosenSet = Pick<BrokerSet, 'name' | 'masterEpoch'>;
+type ChosenSet = Pick<BrokerSet, 'name'> & SetEpochs;
 
 /** The largest valid offset. RocketMQ's offsets are signed 64-bit numbers. */
 export const MOST_BYTES = 2n ** 63n - 1n;
 
-/**
- * How far a broker's epoch may plausibly be above the committed one. If pollux has lost its state, it is behind by as
- * many epochs as the brokers have seen elections. An epoch further ahead is ignored: electing above it could exhaust
- * the range of epochs, and then no election would be possible.
- */
-const MOST_EPOCHS_AHEAD = 1_000_000;
-
 const isEpoch = (epoch: number): boolean => Number.isInteger(epoch) && epoch >= 0 && epoch < MAX_EPOCH;
 
 /** Whether this epoch is plausible for a broker of the set. */
-export const isEpochOf = ({ masterEpoch }: Pick<BrokerSet, 'masterEpoch'>, epoch: number): boolean =>
-  isEpoch(epoch) && epoch <= masterEpoch + MOST_EPOCHS_AHEAD;
+export const isEpochOf = (set: SetEpochs, epoch: number): boolean =>
+  isEpoch(epoch) && epoch <= highestPlausibleEpoch(set);
 
 /** The highest plausible epoch in the heartbeats of the set's brokers, whether they are reachable now or not. */
 export const highestHeard = (
-  set: Pick<BrokerSet, 'masterEpoch'>,
+  set: SetEpochs,
   heartbeats: readonly (Pick<BrokerHeartbeat, 'epoch'> | null)[],
 ): number =>
   heartbeats.reduce(
@@ -77,19 +71,19 @@ export const highestHeard = (
 
 /** The epoch and offset in a broker's answer, or the reason why the answer is unusable. */
 function readAnswer(
-  { name, masterEpoch }: ChosenSet,
+  set: ChosenSet,
   { id, site, priority, serves, answer }: AskedBroker,
 ): ReadBroker | string {
   if (answer === null) return 'it was not asked';
   switch (answer.kind) {
     case 'answered': {
       const { epochs, maxOffset, brokerName } = answer;
-      if (brokerName !== null && brokerName !== name)
+      if (brokerName !== null && brokerName !== set.name)
         return `a broker of ${brokerName} answered in its place`;
       if (epochs === null || maxOffset === null) return 'its answer has no epochs';
       const epoch = epochs.reduce((highest, line) => Math.max(highest, line.epoch), 0);
       // These values go into a command, so an invalid epoch or offset must be rejected here, before it can crash a node.
-      if (!isEpochOf({ masterEpoch }, epoch) || maxOffset < 0n || maxOffset > MOST_BYTES)
+      if (!isEpochOf(set, epoch) || maxOffset < 0n || maxOffset > MOST_BYTES)
         return 'its answer has an impossible epoch or offset';
       // A restarted broker that still waits for its role answers with the id from its configuration, which may be 0.
       return { id, site, priority, epoch, maxOffset, reigns: serves && answer.brokerId === 0 };

@@ -2,6 +2,7 @@
 
 import type { BrokerEpoch } from '../../leader/rocketmq-port.ts';
 import type { Fork } from '../../state/rocketmq/broker-set-state.ts';
+import { lower } from '../../state/rocketmq/forks.ts';
 
 /** What a probe or a heartbeat says about a broker's log. A heartbeat gives no `epochs`. */
 export type LogOutline = {
@@ -17,13 +18,30 @@ type TailVerdict = { readonly tailBytes: bigint; readonly keepsTail: boolean };
  * the newest entry that both files share, and truncates where the first of them ends that epoch.
  */
 function truncatesBy(offset: bigint, slave: LogOutline, master: LogOutline): boolean {
+  return endsOfSharedEpoch(slave, master)?.some((end) => end <= offset) ?? false;
+}
+
+/** Where the epochs after the newest shared one start, in either file. Null if the files share no epoch. */
+function endsOfSharedEpoch(slave: LogOutline, master: LogOutline): bigint[] | null {
   const shared = slave.epochs.findLast((own) =>
     master.epochs.some(({ epoch, startOffset }) => epoch === own.epoch && startOffset === own.startOffset),
   );
-  if (shared === undefined) return false;
-  return [...slave.epochs, ...master.epochs].some(
-    ({ epoch, startOffset }) => epoch > shared.epoch && startOffset <= offset,
-  );
+  if (shared === undefined) return null;
+  return [...slave.epochs, ...master.epochs]
+    .filter(({ epoch }) => epoch > shared.epoch)
+    .map(({ startOffset }) => startOffset);
+}
+
+/** The verdict on a slave whose tail a replaced tier may have acknowledged. Any tail keeps it from its master. */
+function compareRetained(fork: Fork, afterEpoch: number, slave: LogOutline, master: LogOutline): TailVerdict {
+  // A slave stays connected to a master that is elected again, and has then copied the new epoch already.
+  if (slave.lastEpoch >= fork.masterEpoch && !fork.isRepeated) return { tailBytes: 0n, keepsTail: false };
+  const entry = fork.isRepeated ? undefined : master.epochs.find(({ epoch }) => epoch === fork.masterEpoch);
+  // Without the epoch files, nothing shows where a log of another epoch begins to differ.
+  const ends = endsOfSharedEpoch(slave, master) ?? (slave.lastEpoch === afterEpoch ? [] : [0n]);
+  const agreed = ends.reduce(lower, entry?.startOffset ?? fork.offset);
+  const tailBytes = slave.maxOffset > agreed ? slave.maxOffset - agreed : 0n;
+  return { tailBytes, keepsTail: tailBytes > 0n };
 }
 
 /**
@@ -31,6 +49,8 @@ function truncatesBy(offset: bigint, slave: LogOutline, master: LogOutline): boo
  * and there is none yet. A tail counts as kept unless its truncation is proven.
  */
 export function compareLogs(fork: Fork, slave: LogOutline, master: LogOutline | null): TailVerdict | null {
+  if (fork.retainedAfterEpoch !== undefined)
+    return master && compareRetained(fork, fork.retainedAfterEpoch, slave, master);
   if (slave.maxOffset <= fork.offset) return { tailBytes: 0n, keepsTail: false };
   if (master === null) return null;
   const entry = fork.isRepeated ? undefined : master.epochs.find(({ epoch }) => epoch === fork.masterEpoch);

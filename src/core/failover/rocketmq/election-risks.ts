@@ -10,6 +10,7 @@ import {
 import type { ElectionFork } from '../../state/rocketmq/forks.ts';
 import { waitsForConsent } from '../../state/rocketmq/predictions.ts';
 import type { Choice, ReadBroker } from './choose-master.ts';
+import { forkAfterRestore } from './restored-sets.ts';
 import type { Search, SetContext, SetRun } from './set-context.ts';
 
 /** An election that the leader is about to propose. */
@@ -33,6 +34,8 @@ export function risksOf(sets: SetContext, election: Election): ElectionRisks {
   const formerId = set.master ?? formerMasterEpoch(state, set)?.brokerId;
   const former = formerId === undefined ? undefined : set.brokers.get(formerId);
   const predicted = predictedLossBytes(sets, set, search, choice, chosen);
+  const retaining = forkAfterRestore(set, search, chosen);
+  if (retaining !== null) return { predictedLossBytes: null, loss: 'unknown', fork: retaining };
   // Slaves stay connected to a master that is elected again, so their logs do not fork.
   if (formerId === chosen.id || search.reason === 'adoption') return { predictedLossBytes: predicted };
   const loss = former === undefined ? 'unknown' : lossOf(sets, election, former);

@@ -15,6 +15,7 @@ import { isEpochOf } from './choose-master.ts';
 import type { BrokerConfirmations, BrokerRound } from './confirmation.ts';
 import { reopenMaster } from './master-closure.ts';
 import { acceptLoss, cooldownLeftMs, cooldownMessage, noteSuspicion, stopMessage } from './records.ts';
+import { alertOnOtherController } from './restored-sets.ts';
 import { beginSearch, driveSearch, searchForSuccessor } from './search-master.ts';
 import type { SetContext, SetRun } from './set-context.ts';
 import { tellRoles } from './tell-roles.ts';
@@ -44,6 +45,7 @@ export function judgeSet(parts: JudgeParts, set: BrokerSet, now: Instant): void 
   if (!sets.context.leads(now)) return;
   const run = sets.run(set, now);
   updateAlerts(sets, set, now);
+  alertOnOtherController(sets, set, now);
   tellRoles(sets, set, run, now);
   reopenMaster(sets, set, run, now);
   if (sets.awaitsProposal(run, now)) return;

@@ -10,6 +10,7 @@ import { LIMITS } from '../../primitives/limits.ts';
 import { refused } from '../../primitives/refusal.ts';
 import { stopOfBrokerSet } from '../../state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerCandidate, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
+import { nextMasterEpoch } from '../../state/rocketmq/restored-epochs.ts';
 import {
   type AskedBroker,
   type Choice,
@@ -23,6 +24,7 @@ import { risksOf } from './election-risks.ts';
 import { followsRestart } from './master-role.ts';
 import { DEFAULT_HEARTBEAT_MS, heartbeatIntervalMs, missedHeartbeatsMs } from './periods.ts';
 import { acceptLoss, closedIdcs, noteSuspicion } from './records.ts';
+import { objectionToTakeover } from './restored-sets.ts';
 import type { Search, SetContext, SetRun } from './set-context.ts';
 
 /** Allows for a heartbeat's jitter, and for the delay when another node passes it on. */
@@ -197,7 +199,7 @@ export function driveSearch(
       run.search = { ...search, collection: collect(sets, set, search, now, judgeAgain) };
     return;
   }
-  const problem = objection(set, search, choice);
+  const problem = objection(set, search, choice) ?? objectionToTakeover(sets, set, choice.chosen);
   if (problem === null && choice.chosen !== null) {
     elect(sets, set, run, search, choice, choice.chosen, now);
     return;
@@ -314,7 +316,8 @@ function elect(
   now: Instant,
 ): void {
   const { candidates, highestEpoch } = choice;
-  const masterEpoch = Math.max(set.masterEpoch, highestEpoch, highestHeard(set, sets.heartbeatsOf(set))) + 1;
+  const highestSeen = Math.max(highestEpoch, highestHeard(set, sets.heartbeatsOf(set)));
+  const masterEpoch = nextMasterEpoch(set, highestSeen, now.wallMs);
   const risks = risksOf(sets, { set, run, search, choice, chosen });
   sets.context.log('warn', 'brokerSet.electing', {
     set: set.name,

@@ -10,7 +10,7 @@ import { z } from 'zod';
 import type { ReplicaId } from '../../primitives/identifiers.ts';
 import { accepted, type Result } from '../../primitives/refusal.ts';
 import { groupCommandRule } from '../command-rule.ts';
-import { findReplica, isBeingRestored } from '../queries.ts';
+import { findReplica, isAwaySinceRestore, isBeingRestored } from '../queries.ts';
 import {
   accountsVersionSchema,
   type BrokerGroup,
@@ -20,6 +20,8 @@ import {
 } from '../state.ts';
 import { groupKeySchema, type Replicated, replicaIdSchema } from '../state-parts.ts';
 import { findRecord } from '../tier/history.ts';
+import { rankOf } from '../tier/succession.ts';
+import { predecessorsSchema, tierRankSchema } from '../tier/succession-state.ts';
 import { ACCESS_LEVEL, type GroupAccess } from './access-state.ts';
 import { AS_FOUND_LEVEL, type UsersIn } from './as-found.ts';
 import { refuseUnknownReplica, requireGroup } from './group-changes.ts';
@@ -50,7 +52,15 @@ export const ADOPTION_REQUEST_MS = 120_000;
  * The pollux tier that controls the server. `claim` says why it may take over a server that carries the identity of
  * another tier, provided that tier is gone.
  */
-export type ControllingTier = { readonly id: string; readonly claim: 'adoption' | 'restore' | null };
+export const controllingTierSchema = z.object({
+  id: z.string(),
+  claim: z.enum(['adoption', 'restore']).nullable(),
+  /** Set for the servers of a restored group. `wasAway`: see {@link isAwaySinceRestore}. */
+  succession: z
+    .object({ rank: tierRankSchema, predecessors: predecessorsSchema, wasAway: z.boolean() })
+    .optional(),
+});
+export type ControllingTier = Replicated<typeof controllingTierSchema>;
 
 type Upstream = {
   readonly replica: ReplicaId;
@@ -119,12 +129,19 @@ export const isBeingAdopted = ({ master, phase, restored }: BrokerGroup): boolea
   master === null && phase.kind === 'fencing' && restored === undefined;
 
 function tierOf(
-  { featureLevel, tierId: id }: MetadataState,
+  state: MetadataState,
   group: BrokerGroup | null,
+  replica: Replica | null,
 ): Pick<ServerAccounts, 'tier'> {
-  if (featureLevel < IDENTITY_LEVEL || id === null) return {};
-  if (group !== null && isBeingRestored(group)) return { tier: { id, claim: 'restore' } };
-  return { tier: { id, claim: group !== null && isBeingAdopted(group) ? 'adoption' : null } };
+  const rank = rankOf(state);
+  if (state.featureLevel < IDENTITY_LEVEL || rank === null) return {};
+  const { id } = rank;
+  if (group?.restored === undefined || replica === null)
+    return { tier: { id, claim: group !== null && isBeingAdopted(group) ? 'adoption' : null } };
+  const { predecessors } = state;
+  const succession = { rank, predecessors, wasAway: isAwaySinceRestore(group, replica) };
+  const claim = isBeingRestored(group) ? 'restore' : null;
+  return { tier: { id, claim, ...(predecessors.length > 0 && { succession }) } };
 }
 
 /** The data that a driver needs to log in at a server. `group` is null for a server that is not declared. */
@@ -141,7 +158,7 @@ export function accountsOf(state: MetadataState, group: BrokerGroup | null, id: 
       fileVersion: version,
       requestedUntilWallMs: null,
       upstreams: [],
-      ...tierOf(state, null),
+      ...tierOf(state, null, null),
       ...logins,
     };
   return {
@@ -152,7 +169,7 @@ export function accountsOf(state: MetadataState, group: BrokerGroup | null, id: 
     ...(state.featureLevel < ROOM_MARK_LEVEL ? {} : { marksRoom: true }),
     requestedUntilWallMs: requestedUntil(state, group),
     upstreams: group.replicas.map(asUpstream),
-    ...tierOf(state, group),
+    ...tierOf(state, group, replica),
     ...logins,
   };
 }

@@ -36,6 +36,7 @@ import {
   wallMsSchema,
 } from '../state-parts.ts';
 import { addChange, addRecord, changeRecord, findRecord, historyStep } from '../tier/history.ts';
+import { SUCCESSION_LEVEL } from '../tier/succession-state.ts';
 import { ACCESS_LEVEL } from './access-state.ts';
 import { beingAdopted } from './accounts.ts';
 import { AS_FOUND_LEVEL, asFoundShape } from './as-found.ts';
@@ -436,6 +437,7 @@ export const DECLARATION_COMMANDS = [
   groupCommandRule(groupAddSchema, groupAdd, 'phase', {
     fields: {
       restored: 2,
+      'restored.master': SUCCESSION_LEVEL,
       'restored.retained': RESTARTS_LEVEL,
       usersIn: AS_FOUND_LEVEL,
       patienceMs: BUSY_TIMEOUT_LEVEL,

@@ -87,6 +87,11 @@ const forkSchema = z.strictObject({
   isRepeated: z.literal(true).optional(),
   /** Set for the master that the election replaced, until its tail is in the history. */
   measuresTail: z.literal(true).optional(),
+  /**
+   * Set if a replaced tier may have acknowledged the slave's tail, so that only a person may discard it. The value is
+   * the last epoch that the elected broker had.
+   */
+  retainedAfterEpoch: masterEpochSchema.optional(),
   /** Whether the slave would truncate its tail at the current master. Left out until the leader has checked that. */
   verdict: z.enum(['truncates', 'diverged']).optional(),
 });
@@ -145,6 +150,8 @@ export const brokerSetSchema = z.strictObject({
    * comparing the data of all brokers.
    */
   unproven: z.boolean(),
+  /** Set if the set comes from a backup. Its elections are above this epoch (`restored-epochs.ts`). */
+  restoredEpoch: masterEpochSchema.optional(),
   policy: brokerSetPolicySchema,
   onShortage: onShortageSchema,
   /**

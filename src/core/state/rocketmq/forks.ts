@@ -34,10 +34,11 @@ export const electionForkSchema = z.strictObject({
   mayBeHidden: z.boolean(),
   /** The old master, if its tail is to be measured. */
   tailOf: controllerIdSchema.nullable(),
+  retainedAfterEpoch: masterEpochSchema.optional(),
 });
 export type ElectionFork = Replicated<typeof electionForkSchema>;
 
-const lower = (one: bigint, other: bigint): bigint => (one < other ? one : other);
+export const lower = (one: bigint, other: bigint): bigint => (one < other ? one : other);
 
 /** A slave's fork after another election. The old verdict lapses, because the new master has another epoch file. */
 function mergedFork(earlier: Fork | undefined, later: Fork): Fork | null {
@@ -57,12 +58,12 @@ export function brokersAfterElection(
   const elected = must(brokers.get(master), 'the elected broker is in its set');
   const after = new Map(brokers).set(master, patched(elected, { fork: null }));
   if (fork === undefined) return after;
-  const { offset, mayBeHidden, tailOf } = fork;
+  const { offset, mayBeHidden, tailOf, retainedAfterEpoch } = fork;
   // Only an unsafe election chooses a broker with a fork. All other logs may then differ from that fork on.
   const own = elected.fork;
   const common: Fork = own?.mayBeHidden
     ? { masterEpoch, offset: lower(own.offset, offset), mayBeHidden: true, isRepeated: true }
-    : { masterEpoch, offset, mayBeHidden };
+    : { masterEpoch, offset, mayBeHidden, ...(retainedAfterEpoch !== undefined && { retainedAfterEpoch }) };
   for (const [id, broker] of brokers) {
     const later: Fork = id === tailOf ? { ...common, measuresTail: true } : common;
     if (id !== master) after.set(id, patched(broker, { fork: mergedFork(broker.fork, later) }));

@@ -25,6 +25,7 @@ import {
 } from '../state-parts.ts';
 import { addChange, historyStep } from '../tier/history.ts';
 import { patched } from '../tier/patches.ts';
+import { SUCCESSION_LEVEL } from '../tier/succession-state.ts';
 import { addBrokerSetRecord, changeBrokerSet, requireBrokerSet, requireEpoch } from './broker-set-changes.ts';
 import {
   isDegraded,
@@ -46,6 +47,7 @@ import {
 } from './broker-set-state.ts';
 import { brokersAfterElection, brokersAfterJoining, electionForkSchema } from './forks.ts';
 import { moveMasterId } from './registration-rules.ts';
+import { followsRestore } from './restored-epochs.ts';
 
 /**
  * Elects a master. It must be a member of the committed sync state set, since only members are sure to have
@@ -85,7 +87,7 @@ export function brokerSetElect(store: MutableMetadata, command: BrokerSetElect):
     master,
     masterEpoch,
     syncStateSet: [master],
-    syncStateSetEpoch: nextSyncStateSetEpoch(set, command),
+    syncStateSetEpoch: nextSyncStateSetEpoch(store, set, command),
     unproven: false,
   };
   const brokers = brokersAfterElection(elected, command.fork);
@@ -138,7 +140,14 @@ const HIGHEST_LEAP = 2 ** 30;
  * seen, and for a broker from another Controller that number cannot be read. The master epoch is known, so the
  * result jumps above all sync state set epochs that this many master epochs could have used.
  */
-function nextSyncStateSetEpoch(set: BrokerSet, { master, masterEpoch }: BrokerSetElect): number {
+function nextSyncStateSetEpoch(
+  store: MutableMetadata,
+  set: BrokerSet,
+  { master, masterEpoch }: BrokerSetElect,
+): number {
+  // Such a master epoch counts seconds. Half of it fits above the cap, and still exceeds that of any earlier restore.
+  if (store.featureLevel >= SUCCESSION_LEVEL && set.unproven && followsRestore(masterEpoch))
+    return Math.max(set.syncStateSetEpoch, HIGHEST_LEAP + Math.floor(masterEpoch / 2)) + 1;
   const hadALifeBefore = set.brokers.get(master)?.registerCheckCode === null;
   const leap = hadALifeBefore ? Math.min(masterEpoch * CHANGES_PER_EPOCH, HIGHEST_LEAP) : 0;
   return Math.max(set.syncStateSetEpoch, leap) + 1;

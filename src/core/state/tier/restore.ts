@@ -35,6 +35,7 @@ import {
   wallMsSchema,
 } from '../state-parts.ts';
 import { addChange, changeRecord, historyStep, withStep } from './history.ts';
+import { predecessorsSchema, SUCCESSION_LEVEL } from './succession-state.ts';
 
 /**
  * The lowest Raft term that may be used after a restore. Servers refuse a leader whose term is below the newest
@@ -47,6 +48,7 @@ export const lowestTerm = ({ restoredEpoch }: Pick<MetadataState, 'restoredEpoch
 const restoreBeginSchema = z.strictObject({
   type: z.literal('restore.begin'),
   epoch: epochSchema,
+  predecessors: predecessorsSchema.optional(),
   detail: detailSchema,
   by: textSchema,
   wallMs: wallMsSchema,
@@ -59,6 +61,7 @@ function restoreBegin(store: MutableMetadata, command: Replicated<typeof restore
       'limitReached',
       `A restore begins at epoch ${LIMITS.restoredEpoch} at most, not ${epoch}.`,
     );
+  store.predecessors = command.predecessors ?? store.predecessors;
   if (epoch <= store.restoredEpoch) return accepted(null);
   store.restoredEpoch = epoch;
   addChange(store, { scope: { kind: 'all' }, change: 'groupSet', by, detail, wallMs });
@@ -155,6 +158,8 @@ function restoreBrokerSet(
   const nextBrokerId = Math.max(set.nextBrokerId - 1, store.restoredEpoch, ...brokers.keys()) + 1;
   const unproven = {
     unproven: true,
+    ...(store.featureLevel >= SUCCESSION_LEVEL &&
+      store.restoredEpoch > 0 && { restoredEpoch: store.restoredEpoch }),
     masterEpoch: Math.max(set.masterEpoch, command.masterEpoch),
     syncStateSetEpoch: Math.max(set.syncStateSetEpoch, command.syncStateSetEpoch),
   };
@@ -225,7 +230,10 @@ function restoreEvacuatedSet(
 }
 
 export const RESTORE_COMMANDS = [
-  commandRule(restoreBeginSchema, restoreBegin, 'routes', { command: 2 }),
+  commandRule(restoreBeginSchema, restoreBegin, 'routes', {
+    command: 2,
+    fields: { predecessors: SUCCESSION_LEVEL },
+  }),
   groupCommandRule(restoreMasterSchema, restoreMaster, 'nothing', { command: 2 }),
   commandRule(restoreBrokerSetSchema, restoreBrokerSet, 'nothing', {
     command: 2,

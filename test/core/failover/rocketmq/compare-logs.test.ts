@@ -43,3 +43,14 @@ test("a heartbeat proves the truncation only by the fork's own epoch", () => {
     compareLogs(FORK, SLAVE, { lastEpoch, epochs: [], maxOffset: 200n })?.keepsTail;
   assert.deepEqual([2, 3, 4].map(keeps), [true, false, true]);
 });
+
+test('after a restore, any tail keeps a slave out, although RocketMQ would truncate it', () => {
+  const fork = { ...FORK, masterEpoch: 900, retainedAfterEpoch: 1 };
+  const master = logOf(200n, { 1: 0n, 900: 100n });
+  const tailOf = (slave: LogOutline) => compareLogs(fork, slave, master);
+  assert.deepEqual(tailOf(SLAVE), { tailBytes: 30n, keepsTail: true });
+  assert.deepEqual(tailOf(logOf(90n, { 1: 0n, 2: 80n })), { tailBytes: 10n, keepsTail: true });
+  assert.equal(tailOf({ lastEpoch: 2, epochs: [], maxOffset: 90n })?.keepsTail, true);
+  for (const slave of [logOf(100n, { 1: 0n, 2: 100n }), logOf(0n, {}), master])
+    assert.equal(tailOf(slave)?.keepsTail, false);
+});

@@ -23,7 +23,8 @@ type Subject = {
 
 /** Why the group takes no writes, and what an operator can do. Null if nothing shows an outage. */
 export function outageOf(context: Context, group: BrokerGroup, now: Instant): string | null {
-  if (isLostToOtherTier(group)) return null;
+  if (isLostToOtherTier(group))
+    return 'Another tier has taken most of its servers, so these nodes name no master. If that tier has replaced this one, stop these nodes';
   if (group.phase.kind !== 'active') return stalledText(context, group, group.phase);
   const master = masterOf(group);
   if (master === null) return null;

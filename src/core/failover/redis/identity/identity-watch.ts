@@ -5,7 +5,8 @@
  * restored takes writes until it is fenced.
  */
 
-import { aboutServer } from '../../../alerts/subject.ts';
+import { isOutage } from '../../../alerts/outages.ts';
+import { aboutGroup, aboutServer } from '../../../alerts/subject.ts';
 import { isLockedOut, type ReplicaEvidence } from '../../../detection/evidence.ts';
 import type { Context } from '../../../leader/context.ts';
 import type { ControlDone } from '../../../leader/control-dispatcher.ts';
@@ -18,6 +19,7 @@ import { judgeIdentity, type ServerIdentity } from '../../../promotion/identity.
 import { IDENTITY_LEVEL, isBeingAdopted } from '../../../state/groups/accounts.ts';
 import { isBeingRestored, isLostToOtherTier } from '../../../state/queries.ts';
 import type { BrokerGroup, Replica } from '../../../state/state.ts';
+import { resistsFence } from '../retained.ts';
 import { controlSubject, lockedOutPeer, refOf, type Subject, takeServer } from './taking.ts';
 import {
   holdingsText,
@@ -97,7 +99,10 @@ function watchReplica(subject: Subject, run: GroupRun): void {
   }
   watch.questions = 0;
   watch.dueMs = 0;
-  if (replica.stranger === 'otherTier') return;
+  if (replica.stranger === 'otherTier') {
+    if (outcome.kind === 'refused') context.alerts.clear('secondMaster', aboutServer(group.key, replica.id));
+    return;
+  }
   // A server whose configuration file could not be rewritten answers normally, so keep that alert until the server
   // stops.
   if (!isNotTaken(subject) || outcome.kind === 'refused') setAlert(subject, null);
@@ -112,11 +117,23 @@ function watchReplica(subject: Subject, run: GroupRun): void {
  * Whether a server that accepts the probe's login still needs an identity check: another tier may control it, or it may
  * have booted unfenced.
  */
-function answersOddly({ group, replica }: Subject, run: GroupRun, { newest }: ReplicaEvidence): boolean {
+function answersOddly(
+  { context, group, replica }: Subject,
+  run: GroupRun,
+  { newest }: ReplicaEvidence,
+): boolean {
   if (newest.outcome.kind !== 'answered' || isBeingRestored(group)) return false;
   const watch = watchOf(run, replica.id);
   if (watch.isDisputed || group.replicas.some(({ stranger }) => stranger === 'otherTier')) return true;
   const { report, answerMs } = newest.outcome;
+  // A failover that cannot begin sends no action which a successor's server could refuse.
+  const isOtherMaster = report.role === 'master' && report.incarnation !== group.reigns.at(-1)?.incarnation;
+  if (
+    isOtherMaster &&
+    group.phase.kind !== 'promoting' &&
+    context.alerts.about(aboutGroup(group.key)).some(isOutage)
+  )
+    return true;
   if (report.incarnation === replica.incarnation) {
     const reigns = group.phase.kind === 'active' && replica.id === group.master;
     return reigns && report.role === 'slave' && newest.atMs - answerMs > run.phaseSinceMs;
@@ -155,6 +172,12 @@ function isCutOffFromItsGroup(subject: Subject): boolean {
 
 function applyIdentity(subject: Subject, watch: IdentityWatch, identity: ServerIdentity): void {
   const { context, group, replica } = subject;
+  const rank = identity.otherTier?.rank;
+  if (
+    rank !== undefined &&
+    context.replacement.meet({ rank, provenBy: `server ${replica.id} of ${group.key}` })
+  )
+    return;
   const { incarnation } = identity.report;
   // If the state has this run id, pollux has controlled the process, even if CONFIG RESETSTAT has erased the traces.
   const wasSteered = identity.wasSteered || incarnation === replica.incarnation;
@@ -173,11 +196,11 @@ function applyIdentity(subject: Subject, watch: IdentityWatch, identity: ServerI
   } else if (verdict.kind === 'stranger') {
     const { cause } = verdict;
     const text = `${leftAlone}, because ${unknownServerText(verdict)}. ${unknownServerAdvice(group, replica, verdict)}`;
-    // The master of another group or tier takes that one's writes, as it should.
+    // The master of another group takes that one's writes, as it should.
     setAlert(subject, {
       name: cause,
       text,
-      takesWrites: takesWrites && cause !== 'otherGroup' && cause !== 'otherTier',
+      takesWrites: takesWrites && cause !== 'otherGroup',
     });
     if (cause === 'otherTier') noteStranger(subject, watch, cause);
     else if (cause !== 'severalServers' && incarnation !== replica.incarnation)
@@ -225,11 +248,11 @@ function setAlert(
 ): void {
   const server = aboutServer(group.key, replica.id);
   context.alerts.clear(IDENTITY_ALERTS, server, alert?.name);
-  if (alert?.takesWrites)
+  if (alert?.takesWrites || resistsFence(context, group, replica.id, now))
     context.alerts.raise(
       'secondMaster',
       server,
-      `${replica.id} (${replica.endpoints.client}) runs as a master without a fence, and pollux may not change it (${alert.name}). The writes that it takes reach no other server of the group. Keep clients away from it, and follow its other alert in 'pollux alerts'.`,
+      `${replica.id} (${replica.endpoints.client}) runs as a master without a fence, and pollux may not change it (${alert?.name ?? 'brokerRefused'}). The writes that it takes reach no other server of the group. Keep clients away from it, and follow its other alert in 'pollux alerts'.`,
       now,
     );
   else context.alerts.clear('secondMaster', server);
