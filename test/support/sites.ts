@@ -34,6 +34,8 @@ export type CutOptions = {
   readonly onlyNew?: boolean;
   /** This share of the packets, by chance, instead of all. */
   readonly lossPercent?: number;
+  /** Only packets that are longer than this. */
+  readonly aboveBytes?: number;
 };
 
 export type Cut = { heal(): Promise<void> };
@@ -248,13 +250,14 @@ export async function createSites(): Promise<Sites> {
     known: (name) => plugged(name).host,
     addressesAt: (site) =>
       [...hosts.values()].filter(({ host }) => host.site === site).map(({ address }) => address),
-    cut: async (from, to, { oneWay = false, onlyNew = false, port, lossPercent } = {}) => {
+    cut: async (from, to, { oneWay = false, onlyNew = false, port, lossPercent, aboveBytes } = {}) => {
       lastCut += 1;
       const table = `inet cut${lastCut}`;
       const ports = port === undefined ? null : `{ ${[port].flat().join(', ')} }`;
       const chance = lossPercent === undefined ? '' : `numgen random mod 100 < ${lossPercent} `;
+      const size = aboveBytes === undefined ? '' : ` meta length > ${aboveBytes}`;
       const rules = (one: End, other: End): string[] => {
-        const way = `ip saddr ${addressesOf(one)} ip daddr ${addressesOf(other)}${onlyNew ? ' tcp flags & (syn | ack) == syn' : ''}`;
+        const way = `ip saddr ${addressesOf(one)} ip daddr ${addressesOf(other)}${size}${onlyNew ? ' tcp flags & (syn | ack) == syn' : ''}`;
         if (ports === null) return [`${way} ${chance}drop`];
         return [`${way} tcp dport ${ports} ${chance}drop`, `${way} tcp sport ${ports} ${chance}drop`];
       };

@@ -19,7 +19,16 @@ import type { Jars } from '../rocketmq/jars.ts';
 import { rocketmqTierOf } from '../rocketmq/pollux-tier.ts';
 import { prepareGround as prepareRocketmq, type TierStarter } from '../rocketmq/prepare.ts';
 import { topicOf } from '../rocketmq/topics.ts';
-import { BLOCKING_GROUP, CARELESS_USER, CONSUMER_GROUP, GROUPS, SETS, USUAL_LATENCY } from './layout.ts';
+import {
+  BLOCKING_GROUP,
+  CARELESS_USER,
+  CONSUMER_GROUP,
+  GROUPS,
+  MAX_CLIENTS,
+  SETS,
+  USUAL_LATENCY,
+} from './layout.ts';
+import { type Pager, startPager } from './pager.ts';
 
 const CLIENT_POLL_MS = 2_000;
 const GATEWAY_PORT = 7_410;
@@ -32,6 +41,7 @@ const CONFIGURATION = {
   consensus: { ...PATIENT_CONSENSUS, heartbeatIntervalMs: 300, entriesBeforeSnapshot: 500 },
   redis: { steeringSecret: { file: 'steering-secret' }, probeIntervalMs: 400 },
   rocketmq: { clientPollMs: CLIENT_POLL_MS },
+  governance: { webhooks: { operators: { environment: 'PAGER_URL' } } },
 };
 /** A degraded group has acknowledged writes that only its master holds, and the run may kill that master. */
 const DURABLE = ['appendonly yes', 'appendfsync always'];
@@ -57,6 +67,7 @@ export type SoakGround = {
   readonly gateway: Gateway;
   readonly delay: SiteDelay;
   readonly heaps: LiveHeaps;
+  readonly pager: Pager;
 };
 
 const planner: GroundPlanner = async (_directory, sites) => ({
@@ -70,15 +81,24 @@ const planner: GroundPlanner = async (_directory, sites) => ({
   },
 });
 
-async function startRedisGround(sites: Sites, heaps: LiveHeaps): Promise<RedisGround> {
+async function startRedisGround(sites: Sites, heaps: LiveHeaps, pager: Pager): Promise<RedisGround> {
   const machineFor = (site: string, name: string) => sites.host(site, name);
   const redis = await prepareRedis({
     layout: GROUPS,
     queuesPerGroup: QUEUES,
     detectionMs: DETECTION_MS,
-    redisConfig: [...DURABLE, `user ${CARELESS_USER.username} on >${CARELESS_USER.password} +@all`],
+    redisConfig: [
+      ...DURABLE,
+      `maxclients ${MAX_CLIENTS}`,
+      `user ${CARELESS_USER.username} on >${CARELESS_USER.password} +@all`,
+    ],
     machineFor,
-    tier: { machineFor, configuration: CONFIGURATION, processOptions: () => heaps.processOptions },
+    tier: {
+      machineFor,
+      configuration: CONFIGURATION,
+      environment: { PAGER_URL: pager.url },
+      processOptions: () => heaps.processOptions,
+    },
   });
   await declareConsumerGroup(redis.admin, CONSUMER_GROUP);
   await takenByLeader(
@@ -153,17 +173,19 @@ export async function withGround<Result>(
 ): Promise<Result> {
   const closers: (() => Promise<void>)[] = [];
   const heaps = new LiveHeaps();
-  const started: RedisGround[] = [];
+  const started: Pick<SoakGround, 'redis' | 'pager'>[] = [];
   const startTier: TierStarter = async (sites, directory) => {
-    const redis = await startRedisGround(sites, heaps);
-    started.push(redis);
+    const pager = await startPager(sites.callerAddress);
+    closers.push(pager.close);
+    const redis = await startRedisGround(sites, heaps, pager);
+    started.push({ redis, pager });
     closers.push(redis.close);
     return rocketmqTierOf(redis.tier, directory);
   };
   try {
     const rocketmq = await prepareRocketmq(jars, startTier, progress, { keep, planner });
     closers.push(rocketmq.close);
-    const redis = must(started[0], 'the nodes have started');
+    const { redis, pager } = must(started[0], 'the nodes have started');
     const { sites } = rocketmq;
     const { tier } = redis;
     const gateway = gatewayAt(await sites.host('idc-a', 'gateway'), tier);
@@ -180,6 +202,7 @@ export async function withGround<Result>(
       gateway,
       delay,
       heaps,
+      pager,
     });
   } finally {
     for (const close of closers.toReversed()) await close();

@@ -11,7 +11,13 @@ export const GROUPS: Layout = [
 ];
 /** The count for `WAIT` that is right under any master of these groups. */
 export const FIXED_WAIT_COUNT = 2;
-export const redisWitnessOf = (group: string, idc: string): string => `${group}/${idc}/ioredis`;
+/** Low enough for a fault to use all connections up. */
+export const MAX_CLIENTS = 400;
+/** One Redis witness keeps its connection. The other connects for each write, as a program that has just started does. */
+export const REDIS_STYLES = ['connected', 'connecting'] as const;
+export type RedisStyle = (typeof REDIS_STYLES)[number];
+export const redisWitnessOf = (group: string, idc: string, style: RedisStyle): string =>
+  `${group}/${idc}/${style}`;
 /** Every Redis witness adds its numbers to a set with this key. */
 export const keyOf = (witness: string): string => `written:${witness}`;
 

@@ -63,6 +63,7 @@ function sampleOf(view: View, atMs: number, previous: StatusSample | undefined):
   const { status, sets } = view;
   const alerts = status.alerts.map(alertOf);
   const masters = [...status.groups, ...sets].map(({ name, master }) => [name, master?.address ?? null]);
+  const masterIdcs = [...status.groups, ...sets].map(({ name, master }) => [name, master?.site ?? null]);
   return {
     atMs,
     leader: view.leader.name,
@@ -72,6 +73,7 @@ function sampleOf(view: View, atMs: number, previous: StatusSample | undefined):
     alerts: previous !== undefined && isDeepStrictEqual(alerts, previous.alerts) ? previous.alerts : alerts,
     procedures: proceduresOf(view),
     drainedIdcs: status.idcs.filter(({ neededBy }) => neededBy !== undefined).map(({ name }) => name),
+    masterIdcs: Object.fromEntries(masterIdcs),
     masters: Object.fromEntries(masters),
   };
 }

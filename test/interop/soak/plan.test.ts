@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ACTIONS } from './actions.ts';
-import { FAULTS } from './faults.ts';
+import { FAULTS } from './faults/catalogue.ts';
 import { type Episode, episodesOf } from './plan.ts';
 
 function firstEpisodes(seed: number): Episode[] {

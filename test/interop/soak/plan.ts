@@ -1,7 +1,7 @@
 /** The endless sequence of episodes that a seed stands for. It does not depend on what happens in the run. */
 import { type SeededRandom, seededRandom } from '../../../src/core/primitives/seeded-random.ts';
 import { ACTIONS, type ActionName } from './actions.ts';
-import { FAULTS, type FaultName, SERVER_FAULTS } from './faults.ts';
+import { type FaultName, FIRST_FAULTS, SECOND_FAULTS, SERVER_FAULTS } from './faults/catalogue.ts';
 
 export type PlannedFault = {
   readonly name: FaultName;
@@ -17,10 +17,17 @@ export type Episode = {
   readonly faults: readonly PlannedFault[];
 };
 
-const SHARES = { withAction: 0.5, undisturbedActions: 0.3, shortFaults: 0.3, withLeaderFault: 0.25 };
+const SHARES = {
+  withAction: 0.5,
+  undisturbedActions: 0.3,
+  shortFaults: 0.3,
+  withLeaderFault: 0.25,
+  withSecondFault: 0.35,
+  withoutPager: 0.3,
+};
 const SEEDS = 2 ** 31;
 
-/** Draws every name once before it repeats one, so that half an hour has them all. */
+/** Draws every name once before it repeats one, so that twenty minutes have most of them. */
 function* shuffled<Name extends string>(
   random: SeededRandom,
   table: Record<Name, unknown>,
@@ -31,25 +38,43 @@ function* shuffled<Name extends string>(
   }
 }
 
-function faultsOf(random: SeededRandom, name: FaultName): readonly PlannedFault[] {
-  const afterMs = random.integer(0, 4_000);
-  // A short fault ends in the middle of the failover. A long one outlasts the time within which an alert is due.
-  const forMs =
-    random.next() < SHARES.shortFaults ? random.integer(500, 8_000) : random.integer(27_000, 36_000);
-  const first = { name, afterMs, forMs, seed: random.integer(0, SEEDS) };
-  if (!(name in SERVER_FAULTS) || random.next() >= SHARES.withLeaderFault) return [first];
-  const ofLeader: PlannedFault = {
-    name: 'leader',
-    afterMs: afterMs + random.integer(0, forMs),
-    forMs: random.integer(4_000, 10_000),
+/** A long fault outlasts the time within which a page is due. */
+const longMs = (random: SeededRandom): number => random.integer(36_000, 42_000);
+
+function faultsOf(
+  random: SeededRandom,
+  name: FaultName,
+  secondFaults: Generator<FaultName, never>,
+): readonly PlannedFault[] {
+  const startMs = random.integer(0, 4_000);
+  const planned = (fault: FaultName, delayMs: number, forMs: number): PlannedFault => ({
+    name: fault,
+    afterMs: startMs + delayMs,
+    forMs,
     seed: random.integer(0, SEEDS),
-  };
-  return [first, ofLeader];
+  });
+  const isShort = random.next() < SHARES.shortFaults;
+  // A short fault ends in the middle of the failover.
+  const forMs = isShort ? random.integer(500, 8_000) : longMs(random);
+  if (name in SERVER_FAULTS && random.next() < SHARES.withLeaderFault)
+    return [
+      planned(name, 0, forMs),
+      planned('leader', random.integer(0, forMs), random.integer(4_000, 10_000)),
+    ];
+  if (isShort) return [planned(name, 0, forMs)];
+  if (random.next() < SHARES.withSecondFault) {
+    // The first fault has been paged by then, and must not hide the second.
+    const delayMs = random.integer(18_000, 25_000);
+    return [planned(name, 0, delayMs + forMs), planned(secondFaults.next().value, delayMs, longMs(random))];
+  }
+  const first = planned(name, 0, forMs);
+  return random.next() < SHARES.withoutPager ? [first, planned('pagerCut', 0, forMs)] : [first];
 }
 
 export function* episodesOf(seed: number): Generator<Episode, never> {
   const random = seededRandom(seed);
-  const faults = shuffled(random, FAULTS);
+  const faults = shuffled(random, FIRST_FAULTS);
+  const secondFaults = shuffled(random, SECOND_FAULTS);
   const actions = shuffled(random, ACTIONS);
   for (;;) {
     const action =
@@ -57,6 +82,6 @@ export function* episodesOf(seed: number): Generator<Episode, never> {
         ? { name: actions.next().value, seed: random.integer(0, SEEDS) }
         : null;
     const isUndisturbed = action !== null && random.next() < SHARES.undisturbedActions;
-    yield { action, faults: isUndisturbed ? [] : faultsOf(random, faults.next().value) };
+    yield { action, faults: isUndisturbed ? [] : faultsOf(random, faults.next().value, secondFaults) };
   }
 }

@@ -1,6 +1,7 @@
 /** What a soak run prints: its figures, and the timeline around each breach. */
-import { type Breach, lostWrites, outagesOf, processesOf } from './judge.ts';
-import { leakVerdictsOf } from './leaks.ts';
+import { type Breach, lostWrites, processesOf } from './judge/judge.ts';
+import { leakVerdictsOf } from './judge/leaks.ts';
+import { outagesOf } from './judge/outages.ts';
 import { type Note, type StatusSample, seconds, type Timeline, type Write } from './timeline.ts';
 
 const CONTEXT = { beforeMs: 45_000, afterMs: 10_000, leastLines: 40 };
@@ -41,8 +42,8 @@ function outcomeChanges(writes: readonly Write[]): Note[] {
   return changes;
 }
 
-/** Everything that changed, in order: what the run did, what the tier said, and what clients got. */
-function changesOf({ notes, statuses, writes }: Timeline): Note[] {
+/** Everything that changed, in order: what the run did, what the tier said, and what the pager and the clients got. */
+function changesOf({ notes, statuses, calls, writes }: Timeline): Note[] {
   const ofRun = notes.map(({ atMs, text }) => ({ atMs, text: `run     ${text}` }));
   const ofTier = statuses.flatMap((sample, index) =>
     statusChanges(sample, statuses[index - 1]).map((text) => ({
@@ -50,7 +51,13 @@ function changesOf({ notes, statuses, writes }: Timeline): Note[] {
       text: `tier    ${text}`,
     })),
   );
-  return [...ofRun, ...ofTier, ...outcomeChanges(writes)].sort((one, other) => one.atMs - other.atMs);
+  const ofPager = calls.map(({ atMs, isRaised, id, message }) => ({
+    atMs,
+    text: isRaised ? `pager   + ${id}: ${message}` : `pager   - ${id}`,
+  }));
+  return [...ofRun, ...ofTier, ...ofPager, ...outcomeChanges(writes)].sort(
+    (one, other) => one.atMs - other.atMs,
+  );
 }
 
 const lineOf = ({ atMs, text }: Note): string => `${seconds(atMs).padStart(10)}  ${text}`.trimEnd();
@@ -73,6 +80,7 @@ function figuresOf(timeline: Timeline): string[] {
   const lines = [
     `time: ${seconds(timeline.endMs)}, faults: ${timeline.faults.length}, acknowledged writes: ${acknowledged}, lost: ${lost}`,
     `critical alerts: ${[...new Set(critical.map(({ name }) => name))].sort().join(', ') || 'none'}`,
+    `pages: ${timeline.calls.filter(({ isRaised }) => isRaised).length}`,
   ];
   for (const holder of timeline.holders) {
     const lengths = outagesOf(timeline, holder).map(({ fromMs, untilMs }) => untilMs - fromMs);

@@ -17,6 +17,8 @@ export type Scene = {
   readonly observer: Observer;
   /** This node is frozen and cut off like the others, but never restarted, because a restart would hide a leak. */
   readonly longLivedNode: string;
+  /** The servers that a fault of the present episode has hit. */
+  readonly faultyHosts: Set<string>;
 };
 
 export const pick = <Item>(random: SeededRandom, items: readonly Item[]): Item =>

@@ -10,7 +10,7 @@ import { ENVIRONMENT } from '../environment.ts';
 import { fetchedJars, NEEDS_JAVA } from '../java-suite.ts';
 import { progress } from '../progress.ts';
 import { withGround } from './ground.ts';
-import { judge } from './judge.ts';
+import { judge } from './judge/judge.ts';
 import { reportOf, wholeTimeline } from './report.ts';
 import { soak } from './soak.ts';
 

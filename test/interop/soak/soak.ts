@@ -4,9 +4,9 @@ import { seededRandom } from '../../../src/core/primitives/seeded-random.ts';
 import { WAIT_LIMIT_MS } from '../../support/eventually.ts';
 import type { Progress } from '../progress.ts';
 import { ACTIONS } from './actions.ts';
-import { FAULTS } from './faults.ts';
+import { FAULTS } from './faults/catalogue.ts';
 import type { SoakGround } from './ground.ts';
-import { lostWrites } from './judge.ts';
+import { lostWrites } from './judge/judge.ts';
 import { startObserver } from './observer.ts';
 import { type Episode, episodesOf, type PlannedFault } from './plan.ts';
 import { messageOf, Recorder } from './recorder.ts';
@@ -25,7 +25,9 @@ async function playFault(scene: Scene, { name, afterMs, forMs, seed }: PlannedFa
   const { recorder } = scene;
   await sleep(afterMs);
   const fromMs = recorder.now();
-  const { repair, ...fault } = await FAULTS[name](scene, seededRandom(seed));
+  const injected = await FAULTS[name](scene, seededRandom(seed));
+  if (injected === null) return recorder.note(`no server is left for the fault ${name}`);
+  const { repair, ...fault } = injected;
   recorder.note(`fault: ${fault.what}`);
   await sleep(forMs);
   const repairMs = recorder.now();
@@ -37,6 +39,7 @@ async function playFault(scene: Scene, { name, afterMs, forMs, seed }: PlannedFa
 async function playEpisode(scene: Scene, { action, faults }: Episode): Promise<void> {
   const followUp = action === null ? null : await ACTIONS[action.name](scene, seededRandom(action.seed));
   await Promise.all([sleep(ACTION_RUNS_MS), ...faults.map((fault) => playFault(scene, fault))]);
+  scene.faultyHosts.clear();
   await followUp?.();
 }
 
@@ -86,6 +89,7 @@ export async function soak(
   progress: Progress,
 ): Promise<Timeline> {
   const recorder = new Recorder(progress);
+  ground.pager.onCall = (call) => recorder.timeline.calls.push({ ...call, atMs: recorder.now() });
   try {
     const observer = await startObserver(ground.tier, ground.heaps, recorder);
     const witnesses = [
@@ -94,7 +98,7 @@ export async function soak(
       await startRocketmqWitnesses(ground, recorder),
     ];
     const longLivedNode = pick(seededRandom(seed), ground.tier.nodes).name;
-    const scene = { ground, recorder, observer, longLivedNode };
+    const scene = { ground, recorder, observer, longLivedNode, faultyHosts: new Set<string>() };
     const episodes = episodesOf(seed);
     try {
       await awaitRecovery(scene, witnesses);

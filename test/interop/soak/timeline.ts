@@ -7,6 +7,8 @@ export type Write = {
   /** When the client had the result. */
   readonly atMs: number;
   readonly witness: string;
+  /** Where the client runs. */
+  readonly idc: string;
   /** Null for the gateway, which chooses the group itself. */
   readonly holder: string | null;
   readonly number: number;
@@ -26,6 +28,15 @@ export type SeenAlert = {
   readonly message: string;
 };
 
+/** A call about a critical alert that the operators' receiver got. */
+export type PagerCall = Pick<SeenAlert, 'id' | 'name' | 'about' | 'message'> & {
+  readonly atMs: number;
+  /** False for the call that resolves the page. */
+  readonly isRaised: boolean;
+  /** The holders that the page lists as taking no writes. */
+  readonly stopped: readonly string[];
+};
+
 export type Procedure = {
   /** `masterChange` is a failover or a planned move. `drill` is an evacuation or a return. */
   readonly kind: 'masterChange' | 'drill' | 'rotation' | 'queueChange';
@@ -43,6 +54,8 @@ export type StatusSample = {
   readonly procedures: readonly Procedure[];
   /** An operator may switch these off, so their loss is no failure. */
   readonly drainedIdcs: readonly string[];
+  /** The IDC of each holder's master. */
+  readonly masterIdcs: Readonly<Record<string, string | null>>;
   /** The address of each holder's master. */
   readonly masters: Readonly<Record<string, string | null>>;
 };
@@ -76,6 +89,7 @@ export type Timeline = {
   readonly holders: readonly string[];
   readonly writes: Write[];
   readonly statuses: StatusSample[];
+  readonly calls: PagerCall[];
   readonly faults: Fault[];
   readonly resources: ResourceSample[];
   /** What the run did, for people. */
@@ -91,6 +105,7 @@ export const emptyTimeline = (holders: readonly string[]): Timeline => ({
   holders,
   writes: [],
   statuses: [],
+  calls: [],
   faults: [],
   resources: [],
   notes: [],

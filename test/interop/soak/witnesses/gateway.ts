@@ -27,6 +27,7 @@ export function startGatewayWitness({ gateway, tier }: SoakGround, recorder: Rec
     recorder.timeline.writes.push({
       atMs: recorder.now(),
       witness: WITNESS,
+      idc: gateway.site,
       holder: null,
       number,
       outcome: error === null ? 'acknowledged' : 'failed',

@@ -4,7 +4,7 @@ import { z } from 'zod';
 import { must } from '../../../../src/core/primitives/assert.ts';
 import { IDCS } from '../../../support/ground.ts';
 import type { SoakGround } from '../ground.ts';
-import { FIXED_WAIT_COUNT, GROUP_NAMES, keyOf, redisWitnessOf } from '../layout.ts';
+import { FIXED_WAIT_COUNT, GROUP_NAMES, keyOf, REDIS_STYLES, redisWitnessOf } from '../layout.ts';
 import type { Observer, View } from '../observer.ts';
 import type { Recorder } from '../recorder.ts';
 import type { Write } from '../timeline.ts';
@@ -14,6 +14,7 @@ const WRITER = resolve(import.meta.dirname, '../processes/redis-writer.js');
 
 const resultSchema = z.object({
   group: z.string(),
+  style: z.enum(REDIS_STYLES),
   number: z.int(),
   wallMs: z.number(),
   answer: z.union([z.object({ slaves: z.int(), master: z.string() }), z.object({ error: z.string() })]),
@@ -29,13 +30,16 @@ function outcomeOf({ group, answer }: RedisResult, { status }: View): Pick<Write
   return { outcome: isEnough ? 'degraded' : 'failed', error: `WAIT returned ${answer.slaves}` };
 }
 
+const witnessesOf = (group: string): string[] =>
+  IDCS.flatMap((idc) => REDIS_STYLES.map((style) => redisWitnessOf(group, idc, style)));
+
 async function readBack({ redis }: SoakGround): ReturnType<Witnesses['readBack']> {
   const found: Record<string, number[]> = {};
   for (const { name, servers } of redis.groups) {
     const { master } = await redis.group(name);
     const server = servers.find(({ id }) => id === master?.replica);
     const client = must(server, `${name} has a master`).redis.client();
-    for (const witness of IDCS.map((idc) => redisWitnessOf(name, idc)))
+    for (const witness of witnessesOf(name))
       found[witness] = (await client.smembers(keyOf(witness))).map(Number);
     client.disconnect();
   }
@@ -54,7 +58,8 @@ export function startRedisWitnesses(ground: SoakGround, recorder: Recorder, obse
       const result = resultSchema.parse(message);
       recorder.timeline.writes.push({
         atMs: recorder.timeOf(result.wallMs),
-        witness: redisWitnessOf(result.group, idc),
+        witness: redisWitnessOf(result.group, idc, result.style),
+        idc,
         holder: result.group,
         number: result.number,
         ...outcomeOf(result, observer.view()),
@@ -62,7 +67,7 @@ export function startRedisWitnesses(ground: SoakGround, recorder: Recorder, obse
     });
   }
   return {
-    names: GROUP_NAMES.flatMap((group) => IDCS.map((idc) => redisWitnessOf(group, idc))),
+    names: GROUP_NAMES.flatMap(witnessesOf),
     readBack: () => readBack(ground),
   };
 }

@@ -64,6 +64,7 @@ export async function startRocketmqWitnesses(
           recorder.timeline.writes.push({
             atMs: recorder.timeOf(atMs),
             witness,
+            idc,
             holder,
             number: n,
             outcome: isAcknowledged ? 'acknowledged' : 'failed',

@@ -1,18 +1,19 @@
 /** The judge accepts a tier that keeps each rule, and objects to one that breaks it. Times are in seconds. */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { judge } from './judge.ts';
-import { reportOf } from './report.ts';
+import { reportOf } from '../report.ts';
 import {
   emptyTimeline,
   type Fault,
+  type PagerCall,
   type Procedure,
   type ResourceSample,
   type SeenAlert,
   type StatusSample,
   type Timeline,
   type Write,
-} from './timeline.ts';
+} from '../timeline.ts';
+import { judge } from './judge.ts';
 
 const HOLDERS = ['orders', 'set-a'];
 const RUN_SECONDS = 400;
@@ -26,7 +27,15 @@ function timelineWith(...edits: readonly Edit[]): Timeline {
   for (const number of numbers) {
     const atMs = number * 1_000;
     for (const holder of HOLDERS)
-      timeline.writes.push({ atMs, witness: holder, holder, number, outcome: 'acknowledged', error: '' });
+      timeline.writes.push({
+        atMs,
+        witness: holder,
+        idc: 'idc-b',
+        holder,
+        number,
+        outcome: 'acknowledged',
+        error: '',
+      });
     timeline.statuses.push({
       atMs,
       leader: 'pollux-w',
@@ -35,6 +44,7 @@ function timelineWith(...edits: readonly Edit[]): Timeline {
       alerts: [],
       procedures: [],
       drainedIdcs: [],
+      masterIdcs: { orders: 'idc-b' },
       masters: {},
     });
   }
@@ -67,14 +77,30 @@ const writesEnd =
   ({ writes }) =>
     change(writes, from, until, ({ holder }) => (holder === 'orders' ? { outcome } : {}));
 
+const call =
+  (id: string, from: number, until: number, more: Partial<PagerCall> = {}): Edit =>
+  ({ calls }) => {
+    const [name = '', about = ''] = id.split('/');
+    const page = { id, name, about, stopped: [], message: 'its message', ...more };
+    calls.push({ ...page, atMs: from * 1_000, isRaised: true });
+    calls.push({ ...page, atMs: until * 1_000, isRaised: false });
+  };
+
+/** The pager gets the alert at once, if it is critical and not beneath another. */
 function alert(id: string, from: number, until: number, more: Partial<SeenAlert> = {}): Edit {
   const [name = '', about = ''] = id.split('/');
   const seen = { id, name, about, isCritical: true, causedBy: null, message: 'its message', ...more };
-  return status(from, until, ({ alerts, isCritical }) => ({
+  const shown = status(from, until, ({ alerts, isCritical }) => ({
     alerts: [...alerts, seen],
     isCritical: isCritical || seen.isCritical,
   }));
+  return (timeline) => {
+    shown(timeline);
+    if (seen.isCritical && seen.causedBy === null) call(id, from, until)(timeline);
+  };
 }
+
+const noCalls: Edit = ({ calls }) => calls.splice(0);
 
 const fault =
   (from: number, until: number, more: Partial<Fault>): Edit =>
@@ -125,8 +151,44 @@ describe('rule 1: an outage has a critical alert', () => {
     );
   });
 
-  it('excuses the tier only while it has no majority', () => {
-    assert.deepEqual(brokenRules(outage, fault(100, 150, { breaksMajority: true })), []);
+  it('objects to an alert that the pager gets late, or never', () => {
+    const unpaged = [outage, alert('shortage/orders', 110, 160), noCalls];
+    assert.deepEqual(brokenRules(...unpaged), ['rule 1']);
+    assert.deepEqual(brokenRules(...unpaged, call('shortage/orders', 135, 160)), ['rule 1']);
+    assert.deepEqual(brokenRules(...unpaged, call('shortage/orders', 130, 160)), []);
+  });
+
+  it('objects to an outage beneath a lost IDC, unless that page lists the holder', () => {
+    const beneath = [
+      outage,
+      fault(50, 160, { affects: ['idc-a', ...HOLDERS], lostIdc: 'idc-a' }),
+      alert('idcLost/idc-a', 55, 160),
+      alert('shortage/orders', 105, 160, { causedBy: 'idcLost/idc-a' }),
+    ];
+    assert.deepEqual(brokenRules(...beneath), ['rule 1']);
+    assert.deepEqual(
+      brokenRules(...beneath, noCalls, call('idcLost/idc-a', 65, 160, { stopped: ['orders'] })),
+      [],
+    );
+  });
+
+  it("does not let one witness's writes end the outage of another", () => {
+    const failingWitnessIn =
+      (idc: string): Edit =>
+      ({ writes }) => {
+        const write = { witness: 'ordered', idc, holder: 'orders', number: 0, error: '' };
+        writes.push({ ...write, atMs: 340_000, outcome: 'failed' });
+      };
+    const partition = [fault(340, 400, { affects: ['idc-a'] }), alert('idcsPartitioned/idc-a', 350, 400)];
+    assert.deepEqual(brokenRules(failingWitnessIn('idc-a')), ['rule 1']);
+    assert.deepEqual(brokenRules(failingWitnessIn('idc-a'), ...partition), []);
+    assert.deepEqual(brokenRules(failingWitnessIn('idc-b'), ...partition), ['rule 1']);
+  });
+
+  it('needs no alert while the tier has no majority, but a page', () => {
+    const noMajority = fault(100, 150, { breaksMajority: true, affects: ['pollux-a'] });
+    assert.deepEqual(brokenRules(outage, noMajority), ['rule 1']);
+    assert.deepEqual(brokenRules(outage, noMajority, call('noMajority/', 115, 155)), []);
     assert.deepEqual(brokenRules(outage, fault(100, 120, { breaksMajority: true })), ['rule 1']);
     assert.deepEqual(
       brokenRules(outage, ({ statuses }) => statuses.splice(100, 60)),
@@ -178,6 +240,15 @@ describe('rule 3: a critical alert has a cause', () => {
     assert.deepEqual(brokenRules(writesEnd('failed', 100, 103), alert('shortage/orders', 101, 110)), []);
   });
 
+  it('objects to a page without an alert, and to one that is never resolved', () => {
+    assert.deepEqual(brokenRules(call('shortage/orders', 105, 140)), ['rule 3']);
+    assert.deepEqual(brokenRules(call('noMajority/', 105, 140)), ['rule 3']);
+    assert.deepEqual(
+      brokenRules(cause, alert('shortage/orders', 105, 140), ({ calls }) => calls.pop()),
+      ['rule 3'],
+    );
+  });
+
   it('objects to an alert that comes before its cause, outlasts it, or is about something else', () => {
     assert.deepEqual(brokenRules(cause, alert('shortage/orders', 90, 91)), ['rule 3']);
     assert.deepEqual(brokenRules(cause, alert('shortage/orders', 105, 155)), ['rule 3']);
@@ -206,6 +277,14 @@ describe('rule 4: one failure is one page', () => {
   it('objects to a lost IDC without its alert, or with a second page', () => {
     assert.deepEqual(brokenRules(lost, alert('shortage/orders', 110, 140)), ['rule 4']);
     assert.deepEqual(brokenRules(lost, page, alert('shortage/orders', 110, 140)), ['rule 4']);
+  });
+
+  it('objects to a lost IDC that the pager does not get, and accepts a page for a second fault', () => {
+    assert.deepEqual(brokenRules(lost, page, noCalls), ['rule 4']);
+    assert.deepEqual(
+      brokenRules(lost, page, fault(115, 140, { affects: ['orders'] }), alert('shortage/orders', 120, 140)),
+      [],
+    );
   });
 
   it('objects to two pages about one holder, unless one replaces the other', () => {

@@ -1,6 +1,5 @@
-/** Compares what the tier said with what its clients got. The verdict is a pure function of the timeline. */
+/** Compares what the tier said and paged with what its clients got. The verdict is a pure function of the timeline. */
 
-import { leakVerdictsOf } from './leaks.ts';
 import {
   type Fault,
   type Procedure,
@@ -10,16 +9,30 @@ import {
   seconds,
   type Timeline,
   type Write,
-} from './timeline.ts';
+} from '../timeline.ts';
+import { leakVerdictsOf } from './leaks.ts';
+import {
+  ALERT_WITHIN_MS,
+  OUTAGE_MS,
+  outagesOf,
+  PAGE_WITHIN_MS,
+  silentOutages,
+  switchedOff,
+} from './outages.ts';
+import {
+  type Finding,
+  instant,
+  lengthOf,
+  pagesOf,
+  type Span,
+  stretches,
+  uncovered,
+  unreported,
+} from './spans.ts';
 
-type Span = { readonly fromMs: number; readonly untilMs: number };
-type Finding = Span & { readonly text: string };
-
-/** The promise of 10 s of outage and 10 s more, plus the pauses between two writes and between two status samples. */
-const ALERT_WITHIN_MS = 22_000;
 const CLEAR_WITHIN_MS = 20_000;
-/** A holder's witnesses together write several times a second, so this time without a write is an outage. */
-const OUTAGE_MS = 2_000;
+/** If the leader cannot reach the pager, another node resolves a page only after some tens of seconds. */
+const RESOLVE_WITHIN_MS = 60_000;
 /** Two pages may overlap for this time, while one replaces the other or is placed beneath it. */
 const PAGES_OVERLAP_MS = 10_000;
 /** The time for which a procedure may run without an alert. */
@@ -32,72 +45,10 @@ const PROCEDURE_MS: Readonly<Record<Procedure['kind'], number>> = {
 /** The loss of an IDC commits a few dozen entries. A command that is repeated without a pause commits far more. */
 const COMMITS = { most: 200, withinMs: 10_000 };
 
-const lengthOf = ({ fromMs, untilMs }: Span): number => untilMs - fromMs;
-const instant = (atMs: number): Span => ({ fromMs: atMs, untilMs: atMs });
 /** Whether the span is under way at that time, or ended so recently that its alerts may still stand. */
 const isRecent = ({ fromMs, untilMs }: Span, atMs: number): boolean =>
   fromMs <= atMs && atMs <= untilMs + CLEAR_WITHIN_MS;
 const isPage = ({ isCritical, causedBy }: SeenAlert): boolean => isCritical && causedBy === null;
-
-/** The parts of `whole` that none of the spans covers. */
-function uncovered(whole: Span, spans: readonly Span[]): Span[] {
-  const gaps: Span[] = [];
-  let fromMs = whole.fromMs;
-  for (const span of [...spans, instant(whole.untilMs)].sort((one, other) => one.fromMs - other.fromMs)) {
-    const untilMs = Math.min(span.fromMs, whole.untilMs);
-    if (untilMs > fromMs) gaps.push({ fromMs, untilMs });
-    fromMs = Math.max(fromMs, span.untilMs);
-  }
-  return gaps;
-}
-
-/** Joins the consecutive samples for which `describe` returns the same text. */
-function stretches(
-  samples: readonly StatusSample[],
-  describe: (sample: StatusSample) => readonly string[],
-): Finding[] {
-  const found: Finding[] = [];
-  let open = new Map<string, Finding>();
-  for (const sample of samples) {
-    const next = new Map<string, Finding>();
-    for (const text of describe(sample))
-      next.set(text, { text, fromMs: open.get(text)?.fromMs ?? sample.atMs, untilMs: sample.atMs });
-    found.push(...[...open.values()].filter(({ text }) => !next.has(text)));
-    open = next;
-  }
-  return [...found, ...open.values()];
-}
-
-/** The parts of the span in which the tier had a majority, and no sample satisfied `isReported`. */
-function unreported(
-  { statuses, faults }: Timeline,
-  span: Span,
-  isReported: (sample: StatusSample) => boolean,
-): Span[] {
-  const reports = statuses.filter(isReported).map(({ atMs }) => instant(atMs));
-  return uncovered(span, [...reports, ...faults.filter(({ breaksMajority }) => breaksMajority)]);
-}
-
-/** The spans in which no witness in either IDC could write to the holder. */
-export function outagesOf({ writes, endMs }: Timeline, holder: string): Span[] {
-  const own = writes.filter((write) => write.holder === holder);
-  const taken = own.filter(({ outcome }) => outcome !== 'failed').map(({ atMs }) => instant(atMs));
-  return uncovered({ fromMs: own[0]?.atMs ?? 0, untilMs: endMs }, taken).filter(
-    (gap) => lengthOf(gap) >= OUTAGE_MS,
-  );
-}
-
-/** An alert that clears while the outage goes on is as bad as one that comes late. */
-function silentOutages(timeline: Timeline): Finding[] {
-  return timeline.holders.flatMap((holder) => {
-    const namesHolder = (sample: StatusSample): boolean =>
-      sample.isCritical && sample.alerts.some(({ isCritical, about }) => isCritical && about === holder);
-    return outagesOf(timeline, holder)
-      .flatMap((outage) => unreported(timeline, outage, namesHolder))
-      .filter((span) => lengthOf(span) > ALERT_WITHIN_MS)
-      .map((span) => ({ ...span, text: `${holder} took no writes, and no critical alert named it` }));
-  });
-}
 
 function explains(alert: SeenAlert, { kind, name }: Procedure): boolean {
   if (kind === 'masterChange') return alert.isCritical && alert.about === name;
@@ -158,25 +109,60 @@ function alertsWithoutCause(timeline: Timeline): Finding[] {
   );
 }
 
+/** A page needs a critical alert, or a node that was cut off, shortly before it arrives and before it is resolved. */
+function pagesWithoutCause(timeline: Timeline): Finding[] {
+  // A node can also be left without a leader when the link between the IDCs fails.
+  const isolations = timeline.faults.filter(({ affects }) =>
+    affects.some((one) => !timeline.holders.includes(one)),
+  );
+  return pagesOf(timeline).flatMap((page) => {
+    const alerted = timeline.statuses.filter(({ alerts }) => alerts.some(({ id }) => id === page.id));
+    const causes =
+      page.name === 'noMajority'
+        ? isolations
+        : alerted.map(({ atMs }) => ({ fromMs: atMs - PAGES_OVERLAP_MS, untilMs: atMs }));
+    if (!causes.some((cause) => isRecent(cause, page.fromMs)))
+      return [{ ...instant(page.fromMs), text: `the page ${page.id} had no cause` }];
+    return uncovered(page, causes)
+      .filter((span) => lengthOf(span) > RESOLVE_WITHIN_MS)
+      .map((span) => ({ ...span, text: `the page ${page.id} was not resolved` }));
+  });
+}
+
 function unreportedIdc(timeline: Timeline, { lostIdc, fromMs, repairMs }: Fault): Finding[] {
   if (lostIdc === undefined) return [];
   const isReported = ({ alerts, drainedIdcs }: StatusSample): boolean =>
     drainedIdcs.includes(lostIdc) ||
     alerts.some((alert) => isPage(alert) && alert.name === 'idcLost' && alert.about === lostIdc);
-  return unreported(timeline, { fromMs, untilMs: repairMs }, isReported)
+  const loss = { fromMs, untilMs: repairMs };
+  const unalerted = unreported(timeline, loss, isReported)
     .filter((span) => lengthOf(span) > ALERT_WITHIN_MS)
     .map((span) => ({ ...span, text: `${lostIdc} was lost, and no alert idcLost said so` }));
+  if (unalerted.length > 0) return unalerted;
+  const pages = pagesOf(timeline).filter(({ name, about }) => name === 'idcLost' && about === lostIdc);
+  return uncovered(loss, [...pages, ...switchedOff(timeline, lostIdc)])
+    .filter((span) => lengthOf(span) > PAGE_WITHIN_MS)
+    .map((span) => ({ ...span, text: `${lostIdc} was lost, and the pager had no page idcLost` }));
 }
 
-/** A lost IDC is one page in all. Any other fault is at most one page for each holder or node that it affects. */
-function surplusPages({ statuses }: Timeline, fault: Fault): Finding[] {
-  const during = statuses.filter(({ atMs }) => fault.fromMs <= atMs && atMs <= fault.repairMs);
-  const scopes = fault.lostIdc === undefined ? fault.affects.map((subject) => [subject]) : [fault.affects];
-  return stretches(during, ({ alerts }) =>
-    scopes
-      .filter((scope) => alerts.filter((alert) => isPage(alert) && scope.includes(alert.about)).length > 1)
-      .map((scope) => `one failure (${fault.what}) was several pages about ${scope.join(', ')}`),
-  ).filter((span) => lengthOf(span) > PAGES_OVERLAP_MS);
+/**
+ * A lost IDC is one page in all. Any other fault is at most one page for each holder or node that it affects. What a
+ * second fault affects may have another page.
+ */
+function surplusPages(timeline: Timeline, fault: Fault): Finding[] {
+  const during = timeline.statuses.filter(({ atMs }) => fault.fromMs <= atMs && atMs <= fault.repairMs);
+  const ofOthers = timeline.faults
+    .filter((other) => other !== fault && other.fromMs < fault.repairMs && fault.fromMs < other.repairMs)
+    .flatMap(({ affects }) => affects);
+  const subjects = fault.affects.filter((subject) => !ofOthers.includes(subject));
+  const scopes = fault.lostIdc === undefined ? subjects.map((subject) => [subject]) : [subjects];
+  const pages = pagesOf(timeline).filter(({ fromMs }) => fromMs >= fault.fromMs);
+  return stretches(during, ({ atMs, alerts }) => {
+    const paged = alerts.filter(({ id }) => pages.some((page) => page.id === id && page.fromMs <= atMs));
+    return scopes
+      .filter((scope) => paged.filter(({ about }) => scope.includes(about)).length > 1)
+      .map((scope) => `one failure (${fault.what}) was several pages about ${scope.join(', ')}`);
+  }).filter((span) => lengthOf(span) > PAGES_OVERLAP_MS);
 }
 
 export function lostWrites({ writes, readBack }: Timeline): Write[] {
@@ -219,7 +205,7 @@ export function judge(timeline: Timeline): Breach[] {
   const findings = {
     'rule 1': silentOutages(timeline),
     'rule 2': [...silentProcedures(timeline), ...floodsOfCommands(timeline), ...missingRecoveries(timeline)],
-    'rule 3': alertsWithoutCause(timeline),
+    'rule 3': [...alertsWithoutCause(timeline), ...pagesWithoutCause(timeline)],
     'rule 4': timeline.faults.flatMap((fault) => [
       ...unreportedIdc(timeline, fault),
       ...surplusPages(timeline, fault),

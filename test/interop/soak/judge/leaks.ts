@@ -1,5 +1,5 @@
 /** Judges whether a process leaks memory or open files. */
-import type { ResourceSample } from './timeline.ts';
+import type { ResourceSample } from '../timeline.ts';
 
 const MINUTE_MS = 60_000;
 const PERIODS = 4;
