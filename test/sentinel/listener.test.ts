@@ -257,6 +257,7 @@ describe('Sentinel listener: SENTINEL SET', () => {
 
   it('sets the detection time while older nodes run, and accepts what pollux decides itself', async (t) => {
     const { node, set } = await asOperator(t);
+    node.store.featureLevel = BUSY_TIMEOUT_LEVEL - 1;
     assert.equal(
       await set('down-after-milliseconds', '2500', 'quorum', '1', 'parallel-syncs', '5'),
       '+OK\r\n',
@@ -266,7 +267,6 @@ describe('Sentinel listener: SENTINEL SET', () => {
 
   it('sets the busy timeout of the group, and shows it', async (t) => {
     const { node, set, client } = await asOperator(t);
-    node.store.featureLevel = BUSY_TIMEOUT_LEVEL;
     assert.equal(await set('down-after-milliseconds', '90000'), '+OK\r\n');
     const group = node.store.groups.get(keyOf('orders-a'));
     assert.deepEqual([group?.patienceMs, group?.detectionMs], [90_000, 1_000]);

@@ -5,10 +5,10 @@ import { covers } from '../../../src/core/promotion/coverage.ts';
 import { needsOfIdc } from '../../../src/core/promotion/draining.ts';
 import { planChange } from '../../../src/core/promotion/sync-set-change.ts';
 import { ruleOfMembers, timeFenceOf } from '../../../src/core/promotion/write-rule.ts';
-import { createMetadata } from '../../../src/core/state/apply.ts';
 import type { BrokerGroup, Replica } from '../../../src/core/state/state.ts';
 import { registration } from '../state/broker-set-fixture.ts';
 import { Ledger } from '../state/ledger.ts';
+import { testStore } from '../state/test-store.ts';
 import { away, changeInput, detached, following } from './change-fixture.ts';
 import { A2, B1, B2, group, memberOf, processOf, SITE_A, SITE_B, subsets, syncSet } from './group-fixture.ts';
 
@@ -72,7 +72,7 @@ test('the policy all waits neither for a new server nor for a removed one, but f
 
 test('an IDC is needed by the leader, the majority of nodes, a sync set and a reader', () => {
   const needs = (change: Partial<BrokerGroup>, leader = 'a', down = ''): string => {
-    const state = createMetadata();
+    const state = testStore();
     for (const [name, site] of [
       ['a', SITE_A],
       ['b', SITE_B],

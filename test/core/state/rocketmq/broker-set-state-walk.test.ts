@@ -2,13 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { clusterName, type GroupName, MAX_EPOCH } from '../../../../src/core/primitives/identifiers.ts';
-import { createMetadata } from '../../../../src/core/state/apply.ts';
 import { decodeCommand, encodeCommand } from '../../../../src/core/state/command-codec.ts';
 import type { BrokerSetCommand } from '../../../../src/core/state/rocketmq/broker-set-command.ts';
 import type { BrokerSet } from '../../../../src/core/state/rocketmq/broker-set-state.ts';
 import { restoreSnapshot } from '../../../../src/core/state/snapshot.ts';
 import type { MetadataState, MutableMetadata } from '../../../../src/core/state/state.ts';
-import { FEATURE_LEVEL } from '../../../../src/core/state/state-parts.ts';
 import { applyCommand } from '../apply-command.ts';
 import {
   addressOf,
@@ -30,6 +28,7 @@ import {
 import { assertBudgetHolds } from '../budget-walk.ts';
 import { encodeSnapshot } from '../encoded-state.ts';
 import { contentOf } from '../ledger.ts';
+import { testStore } from '../test-store.ts';
 
 type Intent = {
   readonly act: number;
@@ -291,11 +290,11 @@ test('any walk keeps every promise about broker sets, and a snapshot with the re
   let overBudget = 0;
   fc.assert(
     fc.property(intents, fc.double({ min: 0, max: 1, noNaN: true }), (steps, share) => {
-      const whole = createMetadata();
+      const whole = testStore();
       const log = walk(whole, steps, tally);
       const cut = Math.floor(share * log.length);
       overBudget += assertBudgetHolds(log, cut);
-      const snapshot = encodeSnapshot(replay(createMetadata(), log.slice(0, cut), 0));
+      const snapshot = encodeSnapshot(replay(testStore(), log.slice(0, cut), 0));
       const restored = restoreSnapshot(snapshot);
       assert.equal(text(encodeSnapshot(restored)), text(snapshot));
       assert.equal(text(encodeSnapshot(replay(restored, log, cut))), text(encodeSnapshot(whole)));
@@ -332,8 +331,7 @@ test('any walk keeps every promise about broker sets, and a snapshot with the re
 });
 
 test('what stands in the store is the same to its readers once it was restored', () => {
-  const store = createMetadata();
-  store.featureLevel = FEATURE_LEVEL;
+  const store = testStore();
   for (const [position, command] of Object.values(everyBrokerSetCommand).entries())
     applyCommand(store, command, { index: position + 1, term: 1 });
   assert.deepEqual(restoreSnapshot(encodeSnapshot(store)), store);
