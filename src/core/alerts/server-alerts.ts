@@ -45,7 +45,7 @@ export const SERVER_ALERTS = {
     meaning: 'The slave is connected, but so far behind that it counts as missing',
     remedy:
       "Check the bandwidth and the MTU of the line to the slave, the slave's disk and load, and the rate of writes.",
-    page: 'guides/failures.md#a-slave-is-missing',
+    page: 'guides/failures.md#a-slave-lags',
   },
   resyncQueued: {
     severity: 'warning',

@@ -54,6 +54,10 @@ type Timeliness = 'inTime' | 'late' | 'unknown';
 
 type Probation = { readonly removals: number; keepsUpSinceMs: number; outsideMs: number };
 
+/** A slave that falls far behind is sent a snapshot, and reports its link as down meanwhile. */
+const isConnected = ({ seen }: SlaveSample): boolean =>
+  seen?.report.follows?.linkUp === true || seen?.report.follows?.syncing === true;
+
 /** Follows one master. It has at most one entry for each slave of the group. */
 export class AcknowledgementWatch {
   /** Whether enough slaves acknowledge the master's writes, by the newest sample. */
@@ -148,7 +152,7 @@ export class AcknowledgementWatch {
     );
     const wasWaiting = this.isWaiting;
     // Other rules remove a member without a link. Its time is only kept here, in case the link comes and goes.
-    this.isWaiting = awaited.some(({ seen }) => seen?.report.follows?.linkUp === true);
+    this.isWaiting = awaited.some(isConnected);
     if (awaited.length === 0) this.#waitedMs = Math.max(0, this.#waitedMs - passedMs);
     else this.#awaited = awaited.map(({ id }) => id);
     if (wasWaiting && this.isWaiting)

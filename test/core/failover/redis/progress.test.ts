@@ -102,6 +102,20 @@ test('a group that blocks keeps the slave, and pages once until it has caught up
   assert.deepEqual([...pages], ['shortage']);
 });
 
+test('a slave that reconnects and resyncs without progress is one shortage', () => {
+  const { servers, critical, pages, run } = busyGroup({ onShortage: 'block' });
+  const slave = servers.of(B1);
+  slave.lags = true;
+  slave.noWayTo.add(M);
+  run(4_000);
+  const [page] = critical();
+  slave.noWayTo.clear();
+  run(1_000);
+  slave.syncing = true;
+  run(12_000);
+  assert.deepEqual([critical()[0]?.sinceWallMs, [...pages]], [page?.sinceWallMs, ['shortage']]);
+});
+
 test('a group that blocks removes no slave while all of them lag', () => {
   const { tier, servers, pages, lag } = busyGroup({ policy: 'any-one', onShortage: 'block' });
   servers.of(A2).lags = true;

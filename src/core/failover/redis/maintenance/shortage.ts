@@ -9,7 +9,7 @@ import type { ChangeStep } from '../../../promotion/change-view.ts';
 import { acknowledgingCount, activeSyncSet } from '../../../state/queries.ts';
 import type { BrokerGroup, SyncSet } from '../../../state/state.ts';
 import { REMOVE_AFTER_AT_LEAST_MS } from '../detection/dead-slave.ts';
-import { recordProgress } from '../detection/progress.ts';
+import { progressOf, recordProgress } from '../detection/progress.ts';
 import { absencesOf } from './absence-state.ts';
 import { absencesText } from './absences.ts';
 
@@ -62,6 +62,8 @@ export function alertOnShortage(
     context.alerts.raise('shortage', subject, message, now);
     return;
   }
+  // A link that has come up again need not carry anything.
+  if (progressOf(context, group).acknowledgements.verdict === 'late') return;
   const present = set.members.filter(
     ({ replica }) => absencesOf(run).get(replica)?.seenMs !== now.monotonicMs,
   );
