@@ -6,6 +6,7 @@ import type { WritePolicy } from '../../../src/core/state/state.ts';
 import type { OnShortage } from '../../../src/core/state/state-parts.ts';
 import type { Traffic } from '../redis/network.ts';
 import type { Fault } from '../world/faults.ts';
+import type { LineFault } from './grey-faults.ts';
 import type { PowerCut } from './power-cuts.ts';
 
 /** A spare runs beside its group until an operator adds it. */
@@ -49,6 +50,13 @@ export type BrokerFault =
       readonly from: string;
       readonly to: string;
       readonly bothWays: boolean;
+      readonly forMs: number;
+    }
+  | LineFault
+  | {
+      readonly kind: 'slowServerDisk';
+      readonly victim: Victim;
+      readonly stallMs: number;
       readonly forMs: number;
     }
   | { readonly kind: 'forgetConnections' }

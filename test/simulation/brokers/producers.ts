@@ -23,7 +23,18 @@ type Terms = {
   readonly promises: boolean;
 };
 
+/**
+ * `hasty` producers give up after the plan's short timeouts. The other two kinds have the timeouts of an application, and
+ * either keep their connection or open one for each write.
+ */
+type Kind = 'hasty' | 'connected' | 'connecting';
+
+/** The producers of one kind at one site. */
+type Clients = { readonly site: SiteName; readonly kind: Kind; acknowledged: number };
+
 const GRACE_MS = 400;
+const APPLICATION_TIMEOUT_MS = 4_000;
+const IMPORT = { value: 'x'.repeat(2_000), everyMs: 250 } as const;
 /** A producer looks at its route again by itself after about so many writes. */
 const WRITES_PER_LOOK = 12;
 
@@ -49,7 +60,7 @@ export class Producers {
   readonly #tier: BrokerTier;
   readonly #records: ServerRecords;
   readonly #random: SeededRandom;
-  readonly #sites = new Map<GroupKey, SiteName[]>();
+  readonly #clients = new Map<GroupKey, Clients[]>();
   #nextWrite = 1;
   #isStopped = false;
   /** How many writes of each group were acknowledged so far, with or without a promise. */
@@ -66,18 +77,47 @@ export class Producers {
     for (const group of groups) {
       const sites = [...new Set(group.declaration.replicas.map(({ site }) => site))];
       const site = (): SiteName => must(sites[this.#random.integer(0, sites.length)], 'a site');
-      for (let producer = 0; producer < plan.producers; producer += 1) this.#produce(group, site());
+      for (let producer = 0; producer < plan.producers; producer += 1) this.#produce(group, site(), 'hasty');
       for (let writer = 0; writer < plan.naiveWriters; writer += 1) this.#scribble(group, site());
     }
+  }
+
+  /** Starts both kinds of application in every IDC of every group. */
+  startApplications(): void {
+    for (const group of this.#tier.groups)
+      for (const site of new Set(group.declaration.replicas.map((replica) => replica.site)))
+        for (const kind of ['connected', 'connecting'] as const) this.#produce(group, site, kind);
+  }
+
+  /** Writes large values from beside the master and waits for no slave, so that a narrow line fills up. */
+  startImport(group: TierGroup): void {
+    const { world, ground } = this.#tier;
+    if (world.isHealed) return;
+    world.at(IMPORT.everyMs, () => this.startImport(group));
+    const master = group.servers.find(({ process, isLent }) => process?.link.master === null && !isLent);
+    if (master === undefined) return;
+    const command = ['SET', `naive-${this.#nextWrite}`, IMPORT.value];
+    this.#nextWrite += 1;
+    const client = new ModelClient(ground, master, master.place, 'clients', (refusal) => {
+      if (refusal === null) client.send([command], GRACE_MS, () => client.close());
+    });
   }
 
   stop(): void {
     this.#isStopped = true;
   }
 
-  /** The sites at which producers of the group are running. */
-  sitesOf(key: GroupKey): readonly SiteName[] {
-    return this.#isStopped ? [] : (this.#sites.get(key) ?? []);
+  /** The running producers of the group, by site and kind. */
+  clientsOf(key: GroupKey): readonly Clients[] {
+    return this.#isStopped ? [] : (this.#clients.get(key) ?? []);
+  }
+
+  #enrol(key: GroupKey, site: SiteName, kind: Kind): Clients {
+    const known = this.clientsOf(key).find((one) => one.site === site && one.kind === kind);
+    if (known !== undefined) return known;
+    const clients = { site, kind, acknowledged: 0 };
+    this.#clients.set(key, [...this.clientsOf(key), clients]);
+    return clients;
   }
 
   #later(action: () => void): void {
@@ -98,8 +138,9 @@ export class Producers {
       : (termsFrom(node.loop().state(), key, index) ?? known);
   }
 
-  #produce(group: TierGroup, site: SiteName): void {
-    this.#sites.set(group.key, [...this.sitesOf(group.key), site]);
+  #produce(group: TierGroup, site: SiteName, kind: Kind): void {
+    const clients = this.#enrol(group.key, site, kind);
+    const graceMs = kind === 'hasty' ? GRACE_MS : APPLICATION_TIMEOUT_MS;
     let terms: Terms | null = null;
     let client: ModelClient | null = null;
     let used: Terms | null = null;
@@ -128,13 +169,13 @@ export class Producers {
         leave();
         next();
       };
-      this.#tier.ground.after(GRACE_MS, failed);
+      this.#tier.ground.after(graceMs, failed);
       const fresh = new ModelClient(this.#tier.ground, server, site, 'clients', (refusal) => {
         if (refusal !== null) {
           failed();
           return;
         }
-        fresh.send([['AUTH', `w-${wanted.version}`, 'any']], GRACE_MS, (answer) => {
+        fresh.send([['AUTH', `w-${wanted.version}`, 'any']], graceMs, (answer) => {
           if (isOver) return;
           if (!answer.ok || answer.value[0] !== 'OK') {
             failed();
@@ -150,7 +191,10 @@ export class Producers {
     const write = (on: ModelClient, { version, waitCount, promises, address }: Terms): void => {
       const id = `${group.plan.name}-${this.#nextWrite}`;
       this.#nextWrite += 1;
-      const waitMs = Math.round(5 + this.#random.next() * this.#tier.plan.waitMs);
+      const waitMs =
+        kind === 'hasty'
+          ? Math.round(5 + this.#random.next() * this.#tier.plan.waitMs)
+          : APPLICATION_TIMEOUT_MS;
       const commands = [
         ['SET', id, id],
         ['WAIT', String(waitCount), String(waitMs)],
@@ -160,6 +204,8 @@ export class Producers {
         if (written === 'OK' && typeof count === 'number' && count >= waitCount) {
           this.acknowledged.set(group.key, (this.acknowledged.get(group.key) ?? 0) + 1);
           this.#tier.world.count('acknowledged');
+          clients.acknowledged += 1;
+          if (kind === 'connecting') leave();
           if (promises) {
             const atMs = this.#tier.world.nowMs;
             this.#records.acknowledge(group.key, { id, version, waitCount, server: address, atMs });

@@ -16,6 +16,7 @@ import type { BrokerTier, TierGroup } from './broker-tier.ts';
 import { orderByHand, refuseFreshByHand } from './by-hand.ts';
 import { drillCommand } from './drill-command.ts';
 import { forgetConnections } from './firewall.ts';
+import { impairLine, stallOnDisk } from './grey-faults.ts';
 import { strikeIdentity } from './identity-faults.ts';
 import { cutPower } from './power-cuts.ts';
 
@@ -155,6 +156,15 @@ export class Strikes {
           for (const [from, to] of ways) network.heal(from, to, fault.traffic);
         });
         return true;
+      }
+      case 'narrowLine':
+      case 'largePacketsVanish':
+        impairLine(this.#tier, fault);
+        return true;
+      case 'slowServerDisk': {
+        const server = serverOf(fault.victim);
+        if (server !== null) stallOnDisk(this.#tier, server, fault.stallMs, world.nowMs + fault.forMs);
+        return server !== null;
       }
       case 'forgetConnections':
         forgetConnections(this.#tier);

@@ -2,6 +2,9 @@
  * Tells the oracle of alerts how many writes the producers got acknowledged, and which servers the faults hide from the
  * nodes.
  */
+
+import type { SiteName } from '../../../src/core/primitives/identifiers.ts';
+import { stateOfIdc } from '../../../src/core/state/site-moves/drill-queries.ts';
 import type { BrokerGroup } from '../../../src/core/state/state.ts';
 import type { Truth } from '../oracles/alerts.ts';
 import type { Traffic } from '../redis/network.ts';
@@ -13,19 +16,32 @@ export function truthOf(run: { readonly tier: BrokerTier; readonly producers: Pr
     run.tier.network.isCut({ from: one, to: other, traffic }) ||
     run.tier.network.isCut({ from: other, to: one, traffic });
 
-  function hasClient({ key, master, replicas }: BrokerGroup): boolean {
+  function hasWay({ master, replicas }: BrokerGroup, site: SiteName): boolean {
     const { world } = run.tier;
     const leader = world.leader();
     const masterSite = replicas.find(({ id }) => id === master)?.site;
     if (leader === null || masterSite === undefined) return false;
     // If the leader is cut from the master too, the fault is on the master's side.
     const isMasterCutOff = !world.network.joins(leader.name, masterSite);
-    return run.producers
-      .sitesOf(key)
-      .some(
-        (site) =>
-          world.network.joins(site, leader.name) && (isMasterCutOff || !isCut(site, masterSite, 'clients')),
-      );
+    return world.network.joins(site, leader.name) && (isMasterCutOff || !isCut(site, masterSite, 'clients'));
+  }
+
+  /** Whether the whole line between the clients' IDC and the master's is cut, while both IDCs reach the witness. */
+  function isBeyondCutLine({ master, replicas }: BrokerGroup, site: SiteName): boolean {
+    const { world } = run.tier;
+    const state = world.leader()?.loop().state();
+    const masterSite = replicas.find(({ id }) => id === master)?.site;
+    const one = world.standings.find((standing) => standing.site === site);
+    const other = world.standings.find((standing) => standing.site === masterSite);
+    const witness = world.standings.at(-1);
+    if (!state || !one || !other || !witness) return false;
+    if (world.network.joins(one.site, other.site) || world.network.joins(one.node, other.node)) return false;
+    return [one, other].every(
+      (end) =>
+        world.node(end.node).isRunning &&
+        world.network.joins(end.node, witness.node) &&
+        stateOfIdc(state, end.site) !== 'drained',
+    );
   }
 
   function hasDeadSlave({ key, master }: BrokerGroup): boolean {
@@ -35,8 +51,13 @@ export function truthOf(run: { readonly tier: BrokerTier; readonly producers: Pr
 
   return {
     world: () => run.tier.world,
-    acknowledged: (key) => run.producers.acknowledged.get(key) ?? 0,
-    hasClient,
+    clientsOf: (group) =>
+      run.producers.clientsOf(group.key).map(({ site, kind, acknowledged }) => ({
+        name: `${kind} producers in ${site}`,
+        acknowledged,
+        hasWay: hasWay(group, site),
+        isBeyondCutLine: isBeyondCutLine(group, site),
+      })),
     hasDeadSlave,
     isObscured: ({ replicas }, leader) => replicas.some(({ site }) => isCut(leader.name, site, 'steering')),
   };

@@ -9,8 +9,8 @@ const BROKER_FAULTS = ['kill', 'freeze', 'cutOff', 'cutFromNodes', 'cutFromBroke
 const FAULTS_MS = 16_000;
 const MOST_BROKER_FAULTS = 7;
 
-/** In a run with lasting faults, they outlast the time within which the tier has to raise an alert. */
-const LASTING_MS = 26_000;
+/** In a run with lasting faults, they outlast the time within which the tier has to page its operators. */
+const LASTING_MS = 36_000;
 const LIES = ['tooHigh', 'frozen', 'falling', 'claimsMaster'] as const;
 export type Lie = (typeof LIES)[number];
 

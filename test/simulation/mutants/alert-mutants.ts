@@ -10,6 +10,27 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     replace: "stopsWrites === true || name === 'held'",
   },
   {
+    name: 'leave-every-page-to-the-leader',
+    profile: 'outages',
+    file: 'src/core/applications/standby-pager.ts',
+    find: '...this.#overdueCalls(view, now)',
+    replace: '',
+  },
+  {
+    name: 'file-a-second-outage-beneath-the-lost-idc',
+    profile: 'outages',
+    file: 'src/core/node/lost-idcs.ts',
+    find: 'this.#reported.get(idc)?.isReported(key) !== true',
+    replace: 'false',
+  },
+  {
+    name: 'page-nobody-for-the-clients-beyond-a-cut-line',
+    profile: 'outages',
+    file: 'src/core/node/idc-partition.ts',
+    find: 'watch.score === SCORE.raises',
+    replace: 'false',
+  },
+  {
     name: 'let-a-return-wait-without-an-alert',
     profile: 'outages',
     file: 'src/core/failover/redis/site-moves/stalled-rows.ts',

@@ -17,6 +17,7 @@ import { MOVE_MUTANTS } from './move-mutants.ts';
 import type { Mutant } from './mutant.ts';
 import { NODE_MUTANTS } from './node-mutants.ts';
 import { OVERLOAD_MUTANTS } from './overload-mutants.ts';
+import { PROGRESS_MUTANTS } from './progress-mutants.ts';
 import { RESTART_MUTANTS } from './restart-mutants.ts';
 import { ROTATION_MUTANTS } from './rotation-mutants.ts';
 import { SERVER_CHANGE_MUTANTS } from './server-change-mutants.ts';
@@ -33,6 +34,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...OVERLOAD_MUTANTS,
   ...STATUS_MUTANTS,
   ...ALERT_MUTANTS,
+  ...PROGRESS_MUTANTS,
   ...NODE_MUTANTS,
   ...DISCOVERY_MUTANTS,
   ...COMMAND_MUTANTS,

@@ -1,12 +1,13 @@
 /**
- * Compares what the tier tells its operator with what the clients got: the four rules of "The promise" in
- * docs/concepts/watching.md. It only reads, so it changes no history.
+ * Compares the tier's alerts, and what the operators' pager got, with what the clients got: the four rules of
+ * "The promise" in docs/concepts/watching.md. It only reads, so it changes no history.
  */
 import type { Alert } from '../../../src/core/alerts/board.ts';
 import { judgeHealth } from '../../../src/core/node/tier-health.ts';
-import type { GroupKey } from '../../../src/core/primitives/identifiers.ts';
 import { finish } from '../../../src/core/primitives/steps.ts';
+import type { Notice } from '../../../src/core/state/applications/notifications.ts';
 import type { BrokerGroup } from '../../../src/core/state/state.ts';
+import type { Pager } from '../world/pager.ts';
 import type { SimulatedNode } from '../world/simulated-node.ts';
 import { demand } from '../world/violation.ts';
 import type { World } from '../world/world.ts';
@@ -15,8 +16,13 @@ import type { Oracle } from './oracle.ts';
 const LOOK_EVERY_MS = 250;
 /** An outage that lasts 10 s has to raise an alert within another 10 s. */
 const ALERTED_WITHIN_MS = 20_000;
+/** The pager has it within another 10 s, even if the leader cannot call. */
+export const PAGED_WITHIN_MS = 30_000;
+/** A follower leaves the call that resolves a page to the leader for up to 24 s. */
+const RESOLVED_WITHIN_MS = 45_000;
 /** When the cause of an outage changes, one alert may clear this long before the next is raised. */
 const BETWEEN_ALERTS_MS = 5_000;
+const BETWEEN_PAGES_MS = BETWEEN_ALERTS_MS + PAGED_WITHIN_MS - ALERTED_WITHIN_MS;
 /** A tier without a leader for longer than an election has no majority, and promises nothing. */
 const ELECTION_MS = 2_000;
 const CLEARED_WITHIN_MS = 10_000;
@@ -27,13 +33,23 @@ const SERVED_GAP_MS = 2_000;
 const DRILL_ALERTED_WITHIN_MS = 35_000;
 const ONE_PAGE_WITHIN_MS = { ofGroup: 3_000, ofIdc: 12_000 } as const;
 
+/** Clients that are judged together. Their outage does not end because others can write. */
+type Clients = {
+  readonly name: string;
+  /** How many of their writes were acknowledged so far. */
+  readonly acknowledged: number;
+  /** Whether they try to write, and no fault of their own network keeps them from the master or from the routes. */
+  readonly hasWay: boolean;
+  /** The line between the IDCs is not the clients' own network. An alert about that line reports their outage too. */
+  readonly isBeyondCutLine?: boolean;
+};
+
+type Outage = { readonly clients: string; readonly forMs: number; readonly isBeyondCutLine: boolean };
+
 /** What a profile knows of its clients and brokers. */
 export type Truth = {
   readonly world: () => World;
-  /** How many writes of the group were acknowledged so far. */
-  readonly acknowledged: (group: GroupKey) => number;
-  /** Whether some client tries to write, and no fault of its own network keeps it from the master or from the routes. */
-  readonly hasClient: (group: BrokerGroup) => boolean;
+  readonly clientsOf: (group: BrokerGroup) => readonly Clients[];
   /** Whether a fault hides a running server from the leader, or falsifies its reports. The tier then cannot tell. */
   readonly isObscured: (group: BrokerGroup, leader: SimulatedNode) => boolean;
   /** Whether the process of one of the group's slaves has ended. Only profiles with Redis servers tell. */
@@ -44,6 +60,13 @@ const isCritical = ({ severity }: Alert): boolean => severity === 'critical';
 const isPage = (alert: Alert): boolean => isCritical(alert) && alert.causedBy === undefined;
 const namesCommand = ({ message }: Alert): boolean =>
   /pollux (group|automation|idc|drill|server) /.test(message);
+
+const reports = ({ name, subject }: Alert | Notice, group: string, outage: Outage): boolean =>
+  subject.group === group || (outage.isBeyondCutLine && name === 'idcsPartitioned');
+
+/** The groups that the page about a lost IDC names as stopped. */
+const stoppedGroupsIn = (message: string): string[] =>
+  /Taking no writes: ([^.]*)\./.exec(message)?.[1]?.split(/,? /) ?? [];
 
 const listed = (alerts: readonly Alert[]): string =>
   alerts.map(({ id, message }) => `${id}: ${message}`).join(' | ') || 'no alert';
@@ -62,13 +85,17 @@ function healthAt(node: SimulatedNode) {
 }
 
 export class AlertOracle implements Oracle {
-  readonly counts = { outagesAlerted: 0, stallsAlerted: 0, lostIdcsPaged: 0 };
+  readonly counts = { outagesAlerted: 0, outagesPaged: 0, stallsAlerted: 0, lostIdcsPaged: 0 };
   /** A profile sets this while the loss of that IDC is the only failure. */
   lostIdc: string | null = null;
+  /** Set in runs whose faults last until a page is due. */
+  pager: Pager | null = null;
   readonly #truth: Truth;
   /** For each named condition, the time since which every check has found it true. */
   readonly #since = new Map<string, number>();
   readonly #lastSeen = new Map<string, unknown>();
+  /** When the pager last had an open incident about these clients' outage. */
+  readonly #pagedMs = new Map<string, number>();
   #lookedMs = 0;
 
   constructor(truth: Truth) {
@@ -84,8 +111,11 @@ export class AlertOracle implements Oracle {
     const alerts = node.loop().alerts();
     for (const group of node.loop().state().groups.values()) {
       const own = alerts.filter(({ subject }) => subject.group === group.key);
-      const unservedMs = this.#unchangedMs(`writes ${group.key}`, this.#truth.acknowledged(group.key));
-      this.#judgeOutage(node, group, own, unservedMs);
+      const { outages, unservedMs } = this.#serviceOf(group);
+      for (const outage of outages) {
+        this.#judgeOutage(node, group, own, outage);
+        this.#judgePage(group, own, outage);
+      }
       this.#judgeFailover(group, own);
       this.#judgeCause(node, group, own, unservedMs);
       this.#judgePagesOfGroup(group, own);
@@ -101,6 +131,48 @@ export class AlertOracle implements Oracle {
       world.nodes.flatMap((node) => (node.isRunning ? node.loop().alerts().filter(isCritical) : []));
     const isClear = await world.runUntil(() => left().length === 0, ALL_CLEARED_WITHIN_MS);
     demand(isClear, 'a critical alert clears after its cause has gone', () => listed(left()));
+    const isResolved = await world.runUntil(() => this.#openPages().length === 0, RESOLVED_WITHIN_MS);
+    demand(isResolved, 'a page is resolved after its cause has gone', () => this.#pagesText());
+  }
+
+  #openPages() {
+    return [...(this.pager?.open.values() ?? [])];
+  }
+
+  #pagesText(): string {
+    const pages = this.#openPages().map(({ alertId, message }) => `${alertId}: ${message}`);
+    return `the pager has ${pages.join(' | ') || 'nothing'}`;
+  }
+
+  /** The outage of each of the group's clients, and the longest time since any of them got an acknowledgement. */
+  #serviceOf(group: BrokerGroup): { readonly outages: readonly Outage[]; readonly unservedMs: number } {
+    const outages: Outage[] = [];
+    const gapsMs: number[] = [];
+    for (const { name, acknowledged, hasWay, isBeyondCutLine = false } of this.#truth.clientsOf(group)) {
+      const clients = `${name} of ${group.key}`;
+      const gapMs = this.#unchangedMs(`writes ${clients}`, acknowledged);
+      const forMs = Math.min(gapMs, this.#heldMs(`way ${clients}`, hasWay || isBeyondCutLine));
+      outages.push({ clients, forMs, isBeyondCutLine });
+      if (hasWay) gapsMs.push(gapMs);
+    }
+    return { outages, unservedMs: gapsMs.length === 0 ? Infinity : Math.max(...gapsMs) };
+  }
+
+  /** Checks that the pager has an open incident which says that the group takes no writes (rule 1). */
+  #judgePage({ key }: BrokerGroup, own: readonly Alert[], outage: Outage): void {
+    if (this.pager === null) return;
+    const isPaged = this.#openPages().some(
+      (page) => reports(page, key, outage) || stoppedGroupsIn(page.message).includes(key),
+    );
+    if (isPaged) this.#pagedMs.set(outage.clients, this.#lookedMs);
+    if (outage.forMs < PAGED_WITHIN_MS) return;
+    this.counts.outagesPaged = 1;
+    demand(
+      this.#lookedMs - (this.#pagedMs.get(outage.clients) ?? -Infinity) < BETWEEN_PAGES_MS,
+      'the pager hears of a group that takes no writes',
+      () =>
+        `${outage.clients} fail for ${Math.round(outage.forMs)} ms, and ${this.#pagesText()}; the leader has ${listed(own)}`,
+    );
   }
 
   /** For how long the condition has held. */
@@ -116,8 +188,8 @@ export class AlertOracle implements Oracle {
   }
 
   /** Checks that every node with an up-to-date state reports a lasting outage (rule 1). */
-  #judgeOutage(leader: SimulatedNode, group: BrokerGroup, own: readonly Alert[], unservedMs: number): void {
-    const outageMs = Math.min(unservedMs, this.#heldMs(`client ${group.key}`, this.#truth.hasClient(group)));
+  #judgeOutage(leader: SimulatedNode, group: BrokerGroup, own: readonly Alert[], outage: Outage): void {
+    const outageMs = outage.forMs;
     for (const node of this.#truth.world().nodes) {
       const isAsked =
         outageMs > 0 && node.isRunning && !node.isPaused && node.loop().isCurrent(node.clock.now());
@@ -126,12 +198,12 @@ export class AlertOracle implements Oracle {
         !node
           .loop()
           .alerts()
-          .some((alert) => isCritical(alert) && alert.subject.group === group.key);
-      const silentMs = this.#heldMs(`silent ${node.name} ${group.key}`, isSilent);
+          .some((alert) => isCritical(alert) && reports(alert, group.key, outage));
+      const silentMs = this.#heldMs(`silent ${node.name} ${outage.clients}`, isSilent);
       demand(
         outageMs < ALERTED_WITHIN_MS || silentMs < BETWEEN_ALERTS_MS,
         'a critical alert names a group that takes no writes',
-        () => `${node.name} has none after ${Math.round(outageMs)} ms for ${group.key}; ${listed(own)}`,
+        () => `${node.name} has none after ${Math.round(outageMs)} ms for ${outage.clients}; ${listed(own)}`,
       );
     }
     if (outageMs < ALERTED_WITHIN_MS || !own.some(isCritical)) return;

@@ -1,6 +1,7 @@
 /** Plans with brokers as they stand in files. */
 import { z } from 'zod';
 import type { BrokerFault, BrokerPlan, PlannedStrike } from '../brokers/broker-plan.ts';
+import { largePacketsVanishSchema, narrowLineSchema } from '../brokers/grey-faults.ts';
 import { powerCutSchema } from '../brokers/power-cuts.ts';
 import type { FailoverPlan } from './failover-plan.ts';
 import { faultSchema, timingSchema, weatherSchema } from './plan-schema.ts';
@@ -63,6 +64,14 @@ const brokerFaultSchema = z.discriminatedUnion('kind', [
   z.strictObject({ kind: z.literal('setTimes'), detectionMs: durationMs, cooldownMs: durationMs }),
   z.strictObject({ kind: z.literal('acknowledge') }),
   powerCutSchema,
+  narrowLineSchema,
+  largePacketsVanishSchema,
+  z.strictObject({
+    kind: z.literal('slowServerDisk'),
+    victim: victimSchema,
+    stallMs: durationMs,
+    forMs: durationMs,
+  }),
   z.strictObject({ kind: z.literal('evacuate'), idc: z.string(), parallel: count }),
   z.strictObject({ kind: z.literal('returnTo'), idc: z.string(), healthyMs: durationMs }),
   z.strictObject({ kind: z.literal('abortDrill'), idc: z.string() }),

@@ -26,11 +26,12 @@ import {
   heartbeatPlanSchema,
 } from '../heartbeats/heartbeat-plan.ts';
 import { ModelBroker, type Write } from '../heartbeats/model-broker.ts';
-import { AlertOracle } from '../oracles/alerts.ts';
+import { AlertOracle, PAGED_WITHIN_MS } from '../oracles/alerts.ts';
 import { consensusOracles } from '../oracles/consensus-oracles.ts';
 import { repeatedCommands } from '../oracles/repeated-commands.ts';
 import type { DriverFactory } from '../world/environment.ts';
 import { insist } from '../world/insist.ts';
+import { Pager } from '../world/pager.ts';
 import { demand } from '../world/violation.ts';
 import { World } from '../world/world.ts';
 import type { LifeReport, OnNote, Profile } from './profile.ts';
@@ -64,8 +65,7 @@ class Run {
   readonly #acknowledged: Write[] = [];
   readonly #alerts = new AlertOracle({
     world: () => this.#world,
-    acknowledged: () => this.#acknowledged.length,
-    hasClient: () => this.#writes > 0,
+    clientsOf: () => [{ name: 'writers', acknowledged: this.#acknowledged.length, hasWay: this.#writes > 0 }],
     isObscured: (_group, leader) =>
       this.#brokers.some(
         ({ isLying, hasSkippedTruncation, cuts, site }) =>
@@ -117,6 +117,7 @@ class Run {
     await this.#becomeWhole('a fit group is adopted');
     this.#broker(this.#group?.master).isCareless = this.#plan.hasCarelessAdapter;
     await this.#beginLie();
+    if (this.#plan.faultsMs > PAGED_WITHIN_MS) this.#alerts.pager = new Pager(world);
     for (const { atMs, strike } of this.#plan.faults)
       world.at(atMs, () => ('world' in strike ? world.perform(strike.world) : this.#strike(strike.broker)));
     await world.run(this.#plan.faultsMs);

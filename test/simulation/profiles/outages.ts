@@ -7,72 +7,34 @@ import { z } from 'zod';
 import type { Alert } from '../../../src/core/alerts/board.ts';
 import { must } from '../../../src/core/primitives/assert.ts';
 import { siteName } from '../../../src/core/primitives/identifiers.ts';
-import type { BrokerFault, PlannedStrike } from '../brokers/broker-plan.ts';
+import type { PlannedStrike } from '../brokers/broker-plan.ts';
 import { drillCommand } from '../brokers/drill-command.ts';
+import { PAGED_WITHIN_MS } from '../oracles/alerts.ts';
+import { Pager } from '../world/pager.ts';
 import { streamsOf } from '../world/streams.ts';
 import { demand } from '../world/violation.ts';
-import { Dice, whole } from './dice.ts';
+import { Dice } from './dice.ts';
 import { Life } from './failover.ts';
 import { drawFailoverPlan } from './failover-plan.ts';
 import { failoverPlanSchema } from './failover-plan-schema.ts';
+import {
+  anyFault,
+  faultsTogether,
+  greyFault,
+  handOvers,
+  IDCS,
+  lasting,
+  narrowLine,
+} from './lasting-faults.ts';
 import type { LifeReport, OnNote, Profile } from './profile.ts';
 
-const FAULTS_MS = 27_000;
+const FAULTS_MS = PAGED_WITHIN_MS + 6_000;
+/** A second fault begins at one of these times after the first: before its page, around it, and long after it. */
+const SECOND_FAULT_MS = [7_000, 12_000, 25_000] as const;
 const STALLED_RETURN_MS = 38_000;
 const WAY_OUT_WORKS_MS = 15_000;
-const IDCS = ['idc-a', 'idc-b'] as const;
-const NODES = ['pollux-a', 'pollux-b', 'pollux-w'] as const;
-const VICTIMS = ['master', 'master', 'nearMember', 'farMember', 'candidate'] as const;
-
-const cut = (traffic: 'steering' | 'replication', from: string, to: string): BrokerFault => ({
-  kind: 'cutBrokers',
-  traffic,
-  from,
-  to,
-  bothWays: true,
-  forMs: FAULTS_MS,
-});
-
-type Draw = (dice: Dice) => readonly BrokerFault[];
-
-const LASTING_FAULTS: readonly [Draw, ...Draw[]] = [
-  (dice) => [{ kind: 'killServer', victim: dice.pick(VICTIMS), downMs: FAULTS_MS }],
-  (dice) => [{ kind: 'stopServer', victim: dice.pick(VICTIMS), forMs: FAULTS_MS }],
-  (dice) => [{ kind: 'lagReplica', victim: dice.pick(VICTIMS), forMs: FAULTS_MS - 3_000 }],
-  () => [cut('replication', 'idc-a', 'idc-b')],
-  (dice) => {
-    const idc = dice.pick(IDCS);
-    return NODES.filter(() => dice.chance(0.85)).map((node) => cut('steering', node, idc));
-  },
-  () => [{ kind: 'attachByHand', victim: 'master', to: 'member' }],
-  (dice) => [
-    dice.pick<BrokerFault>([
-      { kind: 'forgetConnections' },
-      { kind: 'giveAddressAway', victim: dice.pick(VICTIMS), forMs: FAULTS_MS - 3_000 },
-      { kind: 'failoverByHand', victim: 'master', to: 'member', force: true, timeoutMs: FAULTS_MS - 3_000 },
-    ]),
-  ],
-  (dice) => [
-    { kind: 'stopAutomatic', where: dice.pick(['group', ...IDCS]), expires: false, forMs: FAULTS_MS },
-  ],
-  (dice) => [
-    dice.chance(0.5) ? { kind: 'switchover', to: null } : { kind: 'evacuate', idc: 'idc-a', parallel: 1 },
-  ],
-];
-
-function drawLastingFaults(dice: Dice): PlannedStrike[] {
-  const strikes = Array.from({ length: dice.random.integer(2, 5) }).flatMap((): PlannedStrike[] => {
-    const atMs = whole(dice.upTo(3_000));
-    const faults = dice.pick(LASTING_FAULTS)(dice);
-    const moment = dice.pick(['group.fence', 'group.promote', 'group.changeSyncSet'] as const);
-    const after = faults.length === 1 && dice.chance(0.25) ? { moment, delayMs: whole(dice.upTo(20)) } : null;
-    return faults.map((brokers) => ({ atMs, after, strike: { brokers } }));
-  });
-  // A change of leader must not delay the alert.
-  for (let atMs = 7_000; atMs < FAULTS_MS && dice.chance(0.5); atMs += 7_000)
-    strikes.push({ atMs, after: null, strike: { world: { kind: 'handOver', node: 'leader' } } });
-  return strikes;
-}
+/** A group that may degrade has dropped its lagging slaves this long after its line became narrow. */
+const DEGRADED_WITHIN_MS = 22_000;
 
 const groupOf = ({ tier }: Life) => must(tier.groups[0], 'a plan has a group');
 const committedOf = (life: Life) => must(life.committed.of(groupOf(life).key), 'it is declared').now;
@@ -94,13 +56,58 @@ function orderDrill(life: Life, order: Parameters<typeof drillCommand>[0]): void
   life.insist({ type: 'propose', command: drillCommand(order, life.world.nowMs) }, () => undefined);
 }
 
-async function loseIdc(life: Life, dice: Dice): Promise<void> {
+const pagerOf = ({ alerts }: Life): Pager => must(alerts.pager, 'the operators have a pager');
+
+function cutOffIdc(life: Life, dice: Dice): string {
   const idc = siteName(dice.pick(IDCS));
-  life.world.perform({ kind: 'cut', from: [idc], to: ['others'], bothWays: true, forMs: FAULTS_MS });
+  life.world.perform({ kind: 'cut', from: [idc], to: ['others'], bothWays: true, forMs: life.plan.faultsMs });
+  pagerOf(life).sitesWithoutWay.add(idc);
+  return idc;
+}
+
+async function loseIdc(life: Life, dice: Dice): Promise<void> {
+  const idc = cutOffIdc(life, dice);
   life.alerts.lostIdc = idc;
   await life.world.run(FAULTS_MS - 4_000);
   life.alerts.lostIdc = null;
+  const pages = [...pagerOf(life).open.keys()].join();
+  demand(pages === `idcLost/idc/${idc}`, 'the pager has one page about a lost IDC', () => pages || 'none');
 }
+
+function faultAfterLostIdc(life: Life, dice: Dice): Promise<void> {
+  cutOffIdc(life, dice);
+  return life.liveThroughFaults();
+}
+
+async function loseMajority(life: Life, dice: Dice): Promise<void> {
+  const { world } = life;
+  const { open, sitesWithoutWay } = pagerOf(life);
+  sitesWithoutWay.clear();
+  for (const { name } of world.nodes.toSpliced(dice.random.integer(0, world.nodes.length), 1))
+    world.perform({ kind: 'crash', node: name, when: 'now', keptBatches: 0, downMs: FAULTS_MS });
+  const isPaged = await world.runUntil(
+    () => [...open.values()].some(({ name }) => name === 'noMajority'),
+    PAGED_WITHIN_MS,
+  );
+  demand(isPaged, 'the last node pages without a majority', () => [...open.keys()].join() || 'no page');
+}
+
+/** A group that may degrade goes on without the slaves behind a narrow line, and keeps them out while it lasts. */
+async function outlastNarrowLine(life: Life): Promise<void> {
+  const { key } = groupOf(life);
+  const versionNow = () => committedOf(life).syncSets.at(-1)?.version;
+  life.strikes.schedule(life.plan.faults);
+  await life.world.run(DEGRADED_WITHIN_MS);
+  const version = versionNow();
+  const acknowledged = life.producers.acknowledged.get(key);
+  await life.world.run(FAULTS_MS - DEGRADED_WITHIN_MS - 1_000);
+  const describe = (): string => life.describe(groupOf(life));
+  demand(versionNow() === version, 'a lagging slave does not flap', describe);
+  if (committedOf(life).onShortage === 'block') return;
+  demand(life.producers.acknowledged.get(key) !== acknowledged, 'a group degrades to go on', describe);
+}
+
+const liveThroughFaults = (life: Life): Promise<void> => life.liveThroughFaults();
 
 /** A planned move has fenced the group when all servers but one slave die. */
 async function stallMove(life: Life): Promise<void> {
@@ -147,22 +154,59 @@ async function disableServers(life: Life, dice: Dice): Promise<void> {
 }
 
 const EPISODES = {
-  lastingFaults: (life) => life.liveThroughFaults(),
+  lastingFaults: liveThroughFaults,
+  greyFault: liveThroughFaults,
+  secondFault: liveThroughFaults,
+  masterDiesBehindNarrowLine: liveThroughFaults,
+  outlastNarrowLine,
+  faultAfterLostIdc,
+  loseMajority,
   loseIdc,
   stallMove,
   stallReturn,
   disableServers,
 } satisfies Record<string, (life: Life, dice: Dice) => Promise<void>>;
 
-const NAMES = Object.keys(EPISODES) as (keyof typeof EPISODES)[];
+type Episode = keyof typeof EPISODES;
+
+const NAMES = Object.keys(EPISODES) as Episode[];
+const MORE_OFTEN = ['lastingFaults', 'lastingFaults', 'greyFault', 'secondFault'] as const;
 /** Consecutive seeds run these episodes in turn. */
-const TURNS = [...NAMES, 'loseIdc', ...Array.from({ length: 7 }, () => 'lastingFaults')];
+const TURNS: readonly Episode[] = [...NAMES, ...MORE_OFTEN, ...MORE_OFTEN, 'faultAfterLostIdc'];
 const planSchema = failoverPlanSchema.extend({ episode: z.enum(NAMES) });
 type Plan = z.infer<typeof planSchema>;
 
+function drawFaults(episode: Episode, dice: Dice): { faultsMs: number; faults: PlannedStrike[] } {
+  const secondMs = dice.pick(SECOND_FAULT_MS);
+  const faultsMs = FAULTS_MS + (episode === 'secondFault' || episode === 'faultAfterLostIdc' ? secondMs : 0);
+  const killMaster = () => [
+    { brokers: { kind: 'killServer', victim: 'master', downMs: FAULTS_MS } as const },
+  ];
+  const draws: Partial<Record<Episode, () => PlannedStrike[]>> = {
+    lastingFaults: () => faultsTogether(dice, faultsMs),
+    greyFault: () => lasting(dice, greyFault, 0, faultsMs),
+    outlastNarrowLine: () => lasting(dice, narrowLine, 0, faultsMs),
+    masterDiesBehindNarrowLine: () => [
+      ...lasting(dice, narrowLine, 0, faultsMs),
+      ...lasting(dice, killMaster, secondMs, faultsMs),
+    ],
+    secondFault: () => [
+      ...lasting(dice, anyFault, 0, faultsMs),
+      ...lasting(dice, anyFault, secondMs, faultsMs),
+    ],
+    faultAfterLostIdc: () => lasting(dice, anyFault, secondMs, faultsMs),
+  };
+  const faults = draws[episode]?.();
+  return { faultsMs, faults: faults === undefined ? [] : [...faults, ...handOvers(dice, faultsMs)] };
+}
+
+const impairsLine = ({ strike }: PlannedStrike): boolean =>
+  'brokers' in strike &&
+  (strike.brokers.kind === 'narrowLine' || strike.brokers.kind === 'largePacketsVanish');
+
 function drawPlan(seed: number): Plan {
   const base = drawFailoverPlan(seed);
-  const episode = TURNS[seed % TURNS.length];
+  const episode = must(TURNS[seed % TURNS.length], 'every turn has an episode');
   const { groups } = base.brokers;
   return planSchema.parse({
     ...base,
@@ -171,22 +215,28 @@ function drawPlan(seed: number): Plan {
       ...base.brokers,
       groups: episode === 'loseIdc' ? groups : groups.slice(0, 1),
       lateShare: 0,
-      producers: 2,
+      producers: 0,
       naiveWriters: 0,
-      thinkMs: 600,
+      thinkMs: 1_000,
     },
     upgrade: 'first',
     quietMs: base.quietMs ?? 2_000,
-    faultsMs: FAULTS_MS,
-    faults: episode === 'lastingFaults' ? drawLastingFaults(new Dice(streamsOf(seed)('outages'))) : [],
+    ...drawFaults(episode, new Dice(streamsOf(seed)('outages'))),
   });
 }
 
 async function live(plan: Plan, onNote?: OnNote): Promise<LifeReport> {
   const life = new Life(plan, onNote);
+  const dice = new Dice(streamsOf(plan.seed)('episode'));
+  life.producers.startApplications();
   await life.adoptAll();
-  life.world.note(`episode ${plan.episode}`);
-  await EPISODES[plan.episode](life, new Dice(streamsOf(plan.seed)('episode')));
+  const pager = new Pager(life.world);
+  life.alerts.pager = pager;
+  for (const idc of IDCS) if (dice.chance(0.3)) pager.sitesWithoutWay.add(idc);
+  if (plan.faults.some(impairsLine)) life.producers.startImport(groupOf(life));
+  life.world.note(`episode ${plan.episode}, no way to the pager from [${[...pager.sitesWithoutWay]}]`);
+  await EPISODES[plan.episode](life, dice);
+  pager.sitesWithoutWay.clear();
   life.world.heal();
   life.strikes.end();
   await life.becomeWhole();
@@ -197,7 +247,18 @@ const prepared = (plan: Plan) => ({ plan, live: (onNote?: OnNote) => live(plan, 
 
 export const outages: Profile = {
   name: 'outages',
-  mustHappen: { outagesAlerted: 0.15, stallsAlerted: 0.01, lostIdcsPaged: 0.03, waysOutTaken: 0.02 },
+  mustHappen: {
+    outagesAlerted: 0.15,
+    outagesPaged: 0.1,
+    pagesOfOthers: 0.05,
+    stallsAlerted: 0.01,
+    lostIdcsPaged: 0.01,
+    waysOutTaken: 0.02,
+    narrowLine: 0.1,
+    largePacketsVanish: 0.02,
+    slowServerDisk: 0.02,
+    refuseFresh: 0.02,
+  },
   prepare: (seed) => prepared(drawPlan(seed)),
   resume: (written) => prepared(planSchema.parse(written)),
 };

@@ -103,6 +103,16 @@ const clientLines = ({ sessions, feeds, settings }: ServerProcess): Lines => [
   `maxclients:${settings.text('maxclients')}`,
 ];
 
+const statsLines = ({ connections }: ServerProcess): Lines => [
+  `total_connections_received:${connections.accepted}`,
+  `rejected_connections:${connections.rejected}`,
+];
+
+const errorLines = ({ refusals }: ServerProcess): Lines =>
+  ['MISCONF', 'NOREPLICAS']
+    .filter((code) => refusals.has(code))
+    .map((code) => `errorstat_${code}:count=${refusals.get(code)}`);
+
 export const SECTIONS: readonly (readonly [
   name: string,
   title: string,
@@ -111,7 +121,9 @@ export const SECTIONS: readonly (readonly [
   ['server', 'Server', serverLines],
   ['clients', 'Clients', clientLines],
   ['persistence', 'Persistence', (process) => [...persistenceLines(process), ...diskLines(process)]],
+  ['stats', 'Stats', statsLines],
   ['replication', 'Replication', replicationLines],
+  ['errorstats', 'Errorstats', errorLines],
   ['keyspace', 'Keyspace', keyspaceLines],
 ];
 

@@ -31,13 +31,31 @@ const TRY_AGAIN_MS = 60;
 export type Path = { readonly from: Place; readonly to: Place; readonly traffic: Traffic };
 const keyOf = ({ from, to, traffic }: Path): string => `${from}>${to} ${traffic}`;
 
+/** A fault that lets only some bytes through. The rate holds for each connection. */
+type Impairment = {
+  readonly affects: (path: Path) => boolean;
+  readonly bytesPerSecond: number;
+  readonly largestBytes: number;
+};
+
+/** About the size of a payload on the wire. */
+function bytesOf(payload: unknown): number {
+  if (typeof payload === 'string') return payload.length;
+  if (typeof payload !== 'object' || payload === null) return 4;
+  return Object.values(payload).reduce((sum: number, part) => sum + bytesOf(part), 0);
+}
+
+type Segment = { readonly deliver: () => void; readonly payload: unknown };
+
 /** One direction of a connection. */
 class Pipe {
   readonly path: Path;
   readonly #network: Network;
   readonly #firewallRestarts: number;
   #lastMs = 0;
-  #held: (() => void)[] = [];
+  readonly #held: Segment[] = [];
+  /** When the first held segment began to cross a narrow line. */
+  #crossingSinceMs = 0;
 
   constructor(network: Network, path: Path) {
     this.#network = network;
@@ -45,28 +63,37 @@ class Pipe {
     this.#firewallRestarts = network.firewallRestarts;
   }
 
-  send(deliver: () => void): void {
+  send(deliver: () => void, payload: unknown = null): void {
     const { ground } = this.#network;
     const now = ground.nowMs();
     this.#lastMs = Math.max(this.#lastMs + GAP_MS, now + this.#network.delayMs(this.path));
-    ground.after(this.#lastMs - now, () => this.#arrive(deliver));
+    ground.after(this.#lastMs - now, () => this.#arrive({ deliver, payload }));
   }
 
-  #arrive(deliver: () => void): void {
+  #arrive(segment: Segment): void {
     if (this.#firewallRestarts !== this.#network.firewallRestarts && this.path.traffic !== 'clients') return;
-    if (this.#held.length === 0 && !this.#network.isCut(this.path)) {
-      deliver();
-      return;
+    if (this.#held.length === 0) {
+      this.#crossingSinceMs = this.#network.ground.nowMs();
+      if (!this.#network.isCut(this.path) && this.#hasCrossed(segment)) {
+        segment.deliver();
+        return;
+      }
     }
-    this.#held.push(deliver);
+    this.#held.push(segment);
     this.#network.holds(this);
   }
 
-  /** At once and in order: what was sent later may already be on its way. */
-  release(): void {
-    const held = this.#held;
-    this.#held = [];
-    for (const deliver of held) deliver();
+  #hasCrossed({ payload }: Segment): boolean {
+    const crossedMs = this.#crossingSinceMs + this.#network.crossingMs(this.path, payload);
+    if (crossedMs > this.#network.ground.nowMs()) return false;
+    this.#crossingSinceMs = crossedMs;
+    return true;
+  }
+
+  /** At once and in order, because what was sent later may already be on its way. Returns whether nothing is left. */
+  release(): boolean {
+    while (this.#held[0] !== undefined && this.#hasCrossed(this.#held[0])) this.#held.shift()?.deliver();
+    return this.#held.length === 0;
   }
 }
 
@@ -107,7 +134,7 @@ class Side<Out, In> implements End<Out, In> {
   }
 
   send(payload: Out): void {
-    if (this.#open) this.pipe.send(() => this.#peer?.take(payload));
+    if (this.#open) this.pipe.send(() => this.#peer?.take(payload), payload);
   }
 
   close(error: string): void {
@@ -135,6 +162,7 @@ export class Network {
   firewallRestarts = 0;
   readonly #options: NetworkOptions;
   readonly #cuts = new Map<string, number>();
+  readonly #impairments = new Set<Impairment>();
   readonly #holding = new Set<Pipe>();
   #tries = false;
 
@@ -169,7 +197,24 @@ export class Network {
     else this.#cuts.delete(key);
   }
 
+  /** Returns the function that ends the impairment. */
+  impair(impairment: Impairment): () => void {
+    this.#impairments.add(impairment);
+    return () => void this.#impairments.delete(impairment);
+  }
+
+  /** How long the impairments of a path hold a payload up. */
+  crossingMs(path: Path, payload: unknown): number {
+    let longestMs = 0;
+    for (const { affects, bytesPerSecond, largestBytes } of this.#impairments) {
+      const bytes = affects(path) ? bytesOf(payload) : 0;
+      longestMs = Math.max(longestMs, bytes > largestBytes ? Infinity : (bytes * 1_000) / bytesPerSecond);
+    }
+    return longestMs;
+  }
+
   healAll(): void {
+    this.#impairments.clear();
     this.#cuts.clear();
   }
 
@@ -183,9 +228,7 @@ export class Network {
   #release(): void {
     this.#tries = false;
     for (const pipe of this.#holding) {
-      if (this.isCut(pipe.path)) continue;
-      this.#holding.delete(pipe);
-      pipe.release();
+      if (!this.isCut(pipe.path) && pipe.release()) this.#holding.delete(pipe);
     }
     if (this.#holding.size === 0 || this.#tries) return;
     this.#tries = true;

@@ -35,6 +35,9 @@ export class ServerProcess {
   readonly failover: FailoverOrder;
   readonly sessions = new Map<number, Session>();
   readonly data: DataStore = new DataStore(this);
+  readonly connections = { accepted: 0, rejected: 0 };
+  /** How many commands were refused before they ran, by the first word of the error. */
+  readonly refusals = new Map<string, number>();
   writes: Write[] = [];
   loading = false;
   /** How many writes an append-only file has on its disk, if it is synced every second. */
@@ -166,10 +169,12 @@ export class ServerProcess {
     const open = this.access.of('default');
     const session = new Session(id, end, open?.enabled === true && open.anyPassword ? open : null);
     if (this.sessions.size >= this.settings.number('maxclients')) {
+      this.connections.rejected += 1;
       session.reply(new ErrorReply('ERR max number of clients reached'));
       end.close('closed by the server');
       return null;
     }
+    this.connections.accepted += 1;
     this.sessions.set(id, session);
     return session;
   }
@@ -219,6 +224,8 @@ export class ServerProcess {
     const name = fullName(command);
     const refusal = this.refusal(session, name, command);
     if (refusal !== null) {
+      const [code = ''] = refusal.message.split(' ', 1);
+      this.refusals.set(code, (this.refusals.get(code) ?? 0) + 1);
       if (session.transaction !== null && name !== 'exec') session.transactionBroken = true;
       if (name === 'exec') {
         session.transaction = null;

@@ -41,10 +41,10 @@ const CONSTANT_FIELDS: Readonly<Record<string, string>> = {
     aof_rewrites:0; aof_rewrites_consecutive_failures:0; aof_last_write_status:ok; aof_last_cow_size:0;
     module_fork_in_progress:0; module_fork_last_cow_size:0;`,
   Stats: `
-    total_connections_received:1; total_commands_processed:0; instantaneous_ops_per_sec:0;
+    total_commands_processed:0; instantaneous_ops_per_sec:0;
     total_net_input_bytes:14; total_net_output_bytes:0; total_net_repl_input_bytes:0;
     total_net_repl_output_bytes:0; instantaneous_input_kbps:0.00; instantaneous_output_kbps:0.00;
-    instantaneous_input_repl_kbps:0.00; instantaneous_output_repl_kbps:0.00; rejected_connections:0;
+    instantaneous_input_repl_kbps:0.00; instantaneous_output_repl_kbps:0.00;
     sync_full:0; sync_partial_ok:0; sync_partial_err:0; expired_keys:0; expired_stale_perc:0.00;
     expired_time_cap_reached_count:0; expire_cycle_cpu_milliseconds:0; evicted_keys:0; evicted_clients:0;
     total_eviction_exceeded_time:0; current_eviction_exceeded_time:0; keyspace_hits:0; keyspace_misses:0;
