@@ -41,6 +41,7 @@ usage: deploy/test.sh [--all] [--long [PART...]]
     topics           The SDK and the gateway on real Redis, RocketMQ and Kafka, and topics that move between them.
                      After a change to src/sdk, src/gateway, src/brokers or src/worker/changes.
     soak             An hour of random faults and operators' actions under stock clients: alerts, loss, and the nodes' memory.
+                     Also grey faults of Redis groups, and ten minutes of heavy load that must page nobody.
                      After a change to alerts, failover or drills.
     tools            The API pages, and the tests of developers' commands: test runner, simulator, benchmarks, import rules.
                      After a change to one of them, or to what the package exports.

@@ -33,6 +33,7 @@ export const ALONE: ReadonlySet<string> = new Set([
   'test/real/limits-of-groups.test.ts',
   'test/real/limits-of-nodes.test.ts',
   'test/real/limits-of-topics.test.ts',
+  'test/real/progress.test.ts',
   'test/real/rocketmq-registrations.test.ts',
   'test/real/sites.test.ts',
   'test/real/three-hosts.test.ts',
