@@ -1,16 +1,24 @@
 /** The manual's page of limits. It lists those that a user can reach, and takes each value from the code. */
 
 import { APPLICATION_LIMITS } from '../../src/core/primitives/applications.ts';
+import { DECOMPRESSION_LIMITS } from '../../src/core/primitives/decompression-limits.ts';
 import { LIMITS, STATE_SHARES, type StateShare } from '../../src/core/primitives/limits.ts';
 import { SESSION_LIMITS } from '../../src/core/sessions/limits.ts';
 import { NOTIFICATION_LIMITS } from '../../src/core/state/applications/notifications.ts';
 import { FLOW_LIMITS } from '../../src/core/topics/flows/limits.ts';
+import { GOVERNANCE_LIMITS } from '../../src/core/topics/limits.ts';
+import { REMOTING_LIMITS } from '../../src/rocketmq/wire/limits.ts';
+import { SDK_LIMITS } from '../../src/sdk/limits.ts';
 import { code, numberText, pageTitle, table } from './markdown.ts';
 
 const VALUES = {
   ...LIMITS,
   ...APPLICATION_LIMITS,
   ...NOTIFICATION_LIMITS,
+  ...DECOMPRESSION_LIMITS,
+  inflatedRegistrationBytes: REMOTING_LIMITS.inflatedBytes,
+  sharedSampleBytes: GOVERNANCE_LIMITS.sharedBytes.plain,
+  nodeAnswerBytes: SDK_LIMITS.answerBytes,
   ownerAlerts: FLOW_LIMITS.alerts.all,
   ownerAlertsPerApplication: FLOW_LIMITS.alerts.perApplication,
   flowHistories: FLOW_LIMITS.history.flows,
@@ -140,6 +148,18 @@ const SECTIONS: Readonly<Record<string, Partial<Record<Limit, string>>>> = {
     rocketmqValueCharacters: 'characters in a value',
     consumersPerAllocationPlan: 'consumers in an allocation plan',
     queuesPerAllocationPlan: 'queues in an allocation plan',
+  },
+  Decompression: {
+    kafkaBatchBytes:
+      'one [Kafka batch](../guides/kafka.md#a-batch-that-is-too-large), in nodes, gateways and the SDK',
+    rocketmqBodyBytes:
+      'one RocketMQ body; nodes do not search a larger one, and in the SDK and the gateway it fails like a body that breaks its schema',
+    fetchedBytes: 'output after which a fetch leaves its other batches or bodies to the next fetch',
+    fetchedRecordsAndHeaders:
+      'Kafka records and headers after which a fetch does the same; also the headers of one record',
+    inflatedRegistrationBytes: "a RocketMQ broker's registration",
+    sharedSampleBytes: 'a sample that one node sends to another',
+    nodeAnswerBytes: "a node's answer to the SDK or a gateway, which a proxy may have compressed",
   },
   Drills: {
     groupsPerNamedDrill: 'groups that a drill may list by name',

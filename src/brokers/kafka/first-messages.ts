@@ -4,7 +4,7 @@
  */
 import { EXTERNAL_LIMITS } from '../port.ts';
 import type { Partition } from './client/kafka-client.ts';
-import type { TopicLog } from './topic-log.ts';
+import { readOrSkip, type TopicLog } from './topic-log.ts';
 
 const MEMORY_LIMITS = {
   entries: 20_000,
@@ -29,10 +29,14 @@ async function fetchFirst(
   for (let fetches = 0; fetches < EXTERNAL_LIMITS.kafkaSkipFetches && offset < end; fetches += 1) {
     // The fetch fails if retention has removed the record by now. That is ignored, and only leaves the backlog's age
     // unknown.
-    const read = await log
-      .read(partition, offset, fetches === 0 ? 1 : EXTERNAL_LIMITS.kafkaFetchBytes)
-      .catch(() => null);
+    const read = await readOrSkip(
+      log,
+      partition,
+      offset,
+      fetches === 0 ? 1 : EXTERNAL_LIMITS.kafkaFetchBytes,
+    ).catch(() => null);
     if (read === null || read.next === offset) break;
+    if (read.skipped !== undefined) return { offset, wallMs: read.wallMs };
     const [record] = read.records;
     if (record !== undefined && record.offset < end) return { offset: record.offset, wallMs: record.wallMs };
     offset = read.next;

@@ -12,7 +12,7 @@ import type { At, AtPlace } from './access.ts';
 import { commitOffsets, coordinatorOf } from './client/coordinators.ts';
 import { orThrow } from './client/kafka-client.ts';
 import { readGroups } from './groups.ts';
-import { openLog } from './topic-log.ts';
+import { openLog, readOrSkip } from './topic-log.ts';
 
 type Planned = {
   readonly place: TopicPlace;
@@ -67,7 +67,7 @@ async function plan(
         `The ${faultText(`queue ${queue} of ${topic}`, fault)}. ${moves ? `This ${direction} sets it to ${target}.` : 'Only a skip moves it forward.'}`,
       );
     const isStartRemoved = direction === 'rewind' && to !== 'now' && oldest > 0 && target === oldest;
-    const first = isStartRemoved && oldest < written ? await log.read(queue, oldest, 1) : null;
+    const first = isStartRemoved && oldest < written ? await readOrSkip(log, queue, oldest, 1) : null;
     planned.rows.push({
       topic,
       group,

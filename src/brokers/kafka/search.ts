@@ -12,7 +12,7 @@ import { committedOf } from './client/coordinators.ts';
 import { causeOf } from './client/library.ts';
 import { partsOf, positionalId, type StoredRecord } from './client/records.ts';
 import { openLetterLog } from './dead-letters/letter-log.ts';
-import { openLog } from './topic-log.ts';
+import { openLog, readOrSkip } from './topic-log.ts';
 
 const { kafkaFetchBytes, kafkaDisorderMs } = EXTERNAL_LIMITS;
 
@@ -104,7 +104,7 @@ async function openExtents({ client, place }: AtPlace) {
   const oldests = await log.offsetsAt('earliest');
   const ends = await log.offsetsAt('now');
   const batchAt = async (queue: number, offset: number) =>
-    offset >= (oldests[queue] ?? 0) && offset < (ends[queue] ?? 0) ? log.read(queue, offset, 1) : null;
+    offset >= (oldests[queue] ?? 0) && offset < (ends[queue] ?? 0) ? readOrSkip(log, queue, offset, 1) : null;
   return { oldests, batchAt };
 }
 
@@ -121,7 +121,9 @@ async function lookAside(at: AtPlace, { wanted, step }: Look): Promise<Looked> {
   const [, named, queue, offset] = /^(.+)-(\d{1,9})-(\d{1,15})$/.exec(wanted?.text ?? '') ?? [];
   if (named !== at.place.topic) return NOTHING;
   const { batchAt } = await openExtents(at);
-  const [record] = (await batchAt(Number(queue), Number(offset)))?.records ?? [];
+  const batch = await batchAt(Number(queue), Number(offset));
+  if (batch?.skipped !== undefined) return { ...NOTHING, notes: [batch.skipped] };
+  const [record] = batch?.records ?? [];
   const lives =
     record !== undefined && isWithin(step, record) && partsOf(record).id === null
       ? [lifeOf(at, Number(queue), record)]
@@ -176,9 +178,10 @@ async function lookInQueues(at: AtPlace, pace: SearchPace, asked: Look): Promise
           at: `${queue} ${offset}`,
           share: (queue + (offset - start) / (stop - start)) / starts.length,
         };
-      const { records, next } = await pace.run(group, networkMs, () =>
-        log.read(queue, offset, kafkaFetchBytes),
+      const { records, next, skipped } = await pace.run(group, networkMs, () =>
+        readOrSkip(log, queue, offset, kafkaFetchBytes),
       );
+      if (skipped !== undefined) notes.push(skipped);
       if (next === offset) {
         notes.push(
           `Queue ${queue} of ${topic} was not searched from offset ${offset} on, because a transaction is open.`,

@@ -1,6 +1,8 @@
 /** Reads the offsets and records of one topic, without joining a consumer group. */
+
+import { BatchTooLargeError, type FetchedRecords } from './client/batches.ts';
 import { type KafkaClient, orThrow, type Partition } from './client/kafka-client.ts';
-import { type FetchedRecords, fetchRecords, listOffsets, type OffsetTime } from './client/partitions.ts';
+import { fetchRecords, listOffsets, type OffsetTime } from './client/partitions.ts';
 
 export type TopicLog = {
   /** For each partition, the offset of the first record with this timestamp or a later one, or else the partition's end. */
@@ -26,3 +28,13 @@ export function logOf(client: KafkaClient, partitions: readonly Partition[]): To
 
 export const openLog = async (client: KafkaClient, topic: string): Promise<TopicLog> =>
   logOf(client, await client.partitionsOf(topic));
+
+/** Like `log.read`, but it passes over a batch that is too large to read. `skipped` then says so. */
+export const readOrSkip = (
+  log: Pick<TopicLog, 'read'>,
+  ...wanted: Parameters<TopicLog['read']>
+): Promise<FetchedRecords & { readonly skipped?: string }> =>
+  log.read(...wanted).catch((error: unknown) => {
+    if (!(error instanceof BatchTooLargeError)) throw error;
+    return { records: [], next: error.next, wallMs: error.wallMs, skipped: error.message };
+  });

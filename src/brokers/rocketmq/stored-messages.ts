@@ -1,6 +1,7 @@
 /** Reads stored messages from a RocketMQ broker, and extracts their ids, keys and bodies. */
 import { constants, inflateSync } from 'node:zlib';
 import { validate as isUuid } from 'uuid';
+import { DECOMPRESSION_LIMITS } from '../../core/primitives/decompression-limits.ts';
 import { SEARCH_LIMITS } from '../../core/primitives/message-life.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import type { SettledLetters } from '../../core/state/rocketmq/broker-set-state.ts';
@@ -36,16 +37,19 @@ export const isSentByNode = (message: StoredMessage): boolean =>
 /** The compression types that mean zlib. LZ4 and zstd stay compressed. */
 const ZLIB_TYPES = [0, 0x300];
 /**
- * How much of a compressed body is inflated for a preview. Deflate expands data about a thousandfold at most, which
- * bounds the output.
+ * How much of a compressed body is inflated for a preview. Deflate expands data about a thousandfold at most, so
+ * a preview stays within the limit on a body.
  */
-const INFLATED_INPUT_BYTES = 16 * 1024;
+const INFLATED_INPUT_BYTES = 15 * 1024;
 
 /** The body as its producer gave it, or null if it cannot be inflated. Clients compress bodies above 4 KiB. */
 export function plainBodyOf({ body, sysFlag }: StoredMessage, isWhole = true): Buffer | null {
   if ((sysFlag & SYS_FLAGS.compressed) === 0) return body;
   if (!ZLIB_TYPES.includes(sysFlag & SYS_FLAGS.compressionType)) return null;
-  const options = { finishFlush: constants.Z_SYNC_FLUSH, maxOutputLength: 1_100 * INFLATED_INPUT_BYTES };
+  const options = {
+    finishFlush: constants.Z_SYNC_FLUSH,
+    maxOutputLength: DECOMPRESSION_LIMITS.rocketmqBodyBytes,
+  };
   try {
     return inflateSync(isWhole ? body : body.subarray(0, INFLATED_INPUT_BYTES), options);
   } catch {

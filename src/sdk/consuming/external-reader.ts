@@ -210,9 +210,10 @@ export class ExternalReader implements PooledQueue {
   }
 
   async #handle(
-    { fetched: { message, queue, entryId }, attempt }: Job,
+    { fetched: { message, queue, entryId, whyUnreadable }, attempt }: Job,
     signal: AbortSignal,
   ): Promise<Failure | null> {
+    if (whyUnreadable !== undefined) return { error: whyUnreadable, isFinal: true };
     const { schema, handler } = this.#context.settings;
     const { topic, cluster } = this.#place;
     const body = message.record?.value === null ? TOMBSTONE : message.body;

@@ -73,6 +73,8 @@ export type Writer = {
 
 export type Fetched = {
   readonly message: ReceivedMessage;
+  /** Set if the body cannot be decompressed. The message then fails without reaching the handler. */
+  readonly whyUnreadable?: string;
   readonly queue: number;
   readonly entryId: string;
   /** The deliveries that the broker has counted before this one. */

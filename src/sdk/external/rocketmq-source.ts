@@ -5,13 +5,14 @@
 import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { MessageQueue, MessageView, SimpleConsumer } from 'rocketmq-client-nodejs';
+import { DECOMPRESSION_LIMITS } from '../../core/primitives/decompression-limits.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
 import { tagExpression } from '../../core/primitives/tags.ts';
 import { EXTERNAL_LIMITS, type ExternalOptions, type Fetched, type OpenSource, type Source } from './port.ts';
+import { decompressedMessageOf, withoutDecompression } from './rocketmq-bodies.ts';
 import {
   clientOptionsOf,
   loadRocketmq,
-  messageOf,
   type RocketmqLibrary,
   type Started,
   startClient,
@@ -43,7 +44,7 @@ class RocketmqSource implements Source {
   readonly #polls = new Map<string, Promise<void>>();
   /** The error of each set whose last poll has failed. */
   readonly #failures = new Map<string, unknown>();
-  readonly #arrived: Fetched[] = [];
+  readonly #arrived: Held[] = [];
   #onPollEnded = ignore;
   #isClosed = false;
 
@@ -72,7 +73,20 @@ class RocketmqSource implements Source {
     }
     if (this.#arrived.length === 0 && sets.every(({ broker }) => this.#failures.has(broker.name)))
       throw this.#failures.get(sets[0]?.broker.name ?? '');
-    return this.#arrived.splice(0);
+    return this.#takeArrived();
+  }
+
+  /** The messages beyond the limit stay compressed until the next fetch. */
+  #takeArrived(): Fetched[] {
+    const taken: Fetched[] = [];
+    for (let bytes = 0; bytes < DECOMPRESSION_LIMITS.fetchedBytes; ) {
+      const held = this.#arrived.shift();
+      if (held === undefined) break;
+      const fetched = this.#fetchedOf(held);
+      bytes += fetched.message.body.length;
+      taken.push(fetched);
+    }
+    return taken;
   }
 
   #poll(queue: MessageQueue, count: number): void {
@@ -90,7 +104,7 @@ class RocketmqSource implements Source {
       );
       const views = await client['receiveMessage'](request, queue, pollMs);
       this.#failures.delete(name);
-      this.#arrived.push(...views.map((view) => this.#take(view)));
+      this.#arrived.push(...views.map((view) => this.#hold(view)));
       if (this.#isClosed) this.#giveBack();
     };
     const ended = poll()
@@ -142,15 +156,20 @@ class RocketmqSource implements Source {
     this.#held.clear();
   }
 
-  #take(view: MessageView): Fetched {
+  #hold(view: MessageView): Held {
     const held: Held = { view, turn: Promise.resolve(), extendedMs: performance.now() };
     this.#held.add(held);
-    const message = messageOf(view);
+    return held;
+  }
+
+  #fetchedOf(held: Held): Fetched {
+    const { view } = held;
+    const content = decompressedMessageOf(view);
     return {
-      message,
+      ...content,
       queue: 0,
       entryId: String(view.offset ?? ''),
-      lane: view.messageGroup || message.id,
+      lane: view.messageGroup || content.message.id,
       earlierAttempts: Math.max(0, (view.deliveryAttempt ?? 1) - 1),
       isLost: () => !this.#held.has(held),
       acknowledge: () => {
@@ -195,9 +214,10 @@ export async function openRocketmqSource(place: Place, options: ExternalOptions)
     awaitDuration: pollMs,
     maxRetryAttempts: 1,
   };
-  const started = await startClient(
-    place,
-    (address) => new library.value.SimpleConsumer({ ...clientOptionsOf(address, options), ...reading }),
+  const started = await startClient(place, (address) =>
+    withoutDecompression(
+      new library.value.SimpleConsumer({ ...clientOptionsOf(address, options), ...reading }),
+    ),
   );
   return started.ok ? accepted(new RocketmqSource(library.value, place, started.value)) : started;
 }

@@ -1,30 +1,8 @@
 /** Loads the Kafka library, which is an optional peer, and replaces those of its decoders that are faulty. */
-import type { Reader } from '@platformatic/kafka';
+import type { API, Reader } from '@platformatic/kafka';
 import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
 
 export type KafkaLibrary = typeof import('@platformatic/kafka');
-
-const XERIAL = { magic: Buffer.from('\x82SNAPPY\0', 'latin1'), headerBytes: 16, lengthBytes: 4 } as const;
-
-/**
- * Patches the library's snappy decoder. Java's producer frames its blocks in the format of xerial's snappy-java, but
- * version 1.35.0 of the library reads only an unframed block.
- */
-function acceptFramedSnappy({ compressionsAlgorithms: { snappy } }: KafkaLibrary): void {
-  const decompressBlock = snappy.decompressSync;
-  const decompressSync = (bytes: Buffer): Buffer => {
-    if (!Buffer.isBuffer(bytes) || !bytes.subarray(0, XERIAL.magic.length).equals(XERIAL.magic))
-      return decompressBlock(bytes);
-    const blocks: Buffer[] = [];
-    for (let rest = bytes.subarray(XERIAL.headerBytes); rest.length > 0; ) {
-      const end = XERIAL.lengthBytes + rest.readUInt32BE();
-      blocks.push(decompressBlock(rest.subarray(XERIAL.lengthBytes, end)));
-      rest = rest.subarray(end);
-    }
-    return Buffer.concat(blocks);
-  };
-  Object.assign(snappy, { decompressSync });
-}
 
 let loaded: KafkaLibrary | undefined;
 
@@ -34,7 +12,6 @@ export async function loadKafka(): Promise<Result<KafkaLibrary>> {
   const name = '@platformatic/kafka';
   try {
     const library: KafkaLibrary = loaded ?? (await import(name));
-    if (loaded === undefined) acceptFramedSnappy(library);
     loaded = library;
     return accepted(library);
   } catch (error) {
@@ -96,6 +73,40 @@ export const consumerGroupDescribe = ({
   ),
 });
 
+const readFetchedPartition = (reader: Reader) => ({
+  partitionIndex: reader.readInt32(),
+  errorCode: reader.readInt16(),
+  highWatermark: reader.readInt64(),
+  lastStableOffset: reader.readInt64(),
+  logStartOffset: reader.readInt64(),
+  aborted: reader.readArray((one) => ({ producerId: one.readInt64(), firstOffset: one.readInt64() })),
+  preferredReadReplica: reader.readInt32(),
+  batches: reader.readBytes(),
+});
+export type FetchedPartition = ReturnType<typeof readFetchedPartition>;
+
+const readFetched = (reader: Reader) => ({
+  throttleTimeMs: reader.readInt32(),
+  errorCode: reader.readInt16(),
+  sessionId: reader.readInt32(),
+  responses: reader.readArray((one) => ({
+    topicId: one.readUUID(),
+    partitions: one.readArray(readFetchedPartition),
+  })),
+});
+
+type FetchApi = API<Parameters<KafkaLibrary['fetchV13']['createRequest']>, ReturnType<typeof readFetched>>;
+
+/** The `Fetch` request with a decoder that leaves the batches as bytes. The library would decompress them without a limit. */
+export const fetchBatches = ({ createAPI, fetchV13: { api, createRequest } }: KafkaLibrary): { api: FetchApi } => ({
+  api: createAPI(
+    api.key,
+    api.version,
+    createRequest,
+    (_correlationId, _key, _version, reader) => readFetched(reader),
+  ),
+});
+
 /**
  * Joins the messages of an error and of its causes. The library wraps the real cause, such as a refused login or
  * certificate, in several other errors.
@@ -104,8 +115,6 @@ export function causeOf(error: unknown): string {
   if (!(error instanceof Error)) return String(error);
   if (error instanceof AggregateError) return causeOf(error.errors.at(-1));
   if ('serverErrorMessage' in error && error.serverErrorMessage) return String(error.serverErrorMessage);
-  if (error.message.startsWith('zstd is not supported'))
-    return `A batch is compressed with zstd, which Node ${process.versions.node} cannot read. Use Node 22.15 or newer.`;
   return error.cause === undefined ? error.message : `${error.message} ${causeOf(error.cause)}`;
 }
 

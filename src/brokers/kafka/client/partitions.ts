@@ -2,18 +2,15 @@
  * Requests to the leaders of partitions. Each function returns a result or an error for every partition, so that one
  * failing partition does not stop the others.
  */
-import type { CompressionAlgorithmValue, fetchV13, MessageRecord } from '@platformatic/kafka';
+import type { CompressionAlgorithmValue, MessageRecord } from '@platformatic/kafka';
 import { groupBy } from '../../../core/primitives/lists.ts';
+import { FetchDecoder, type FetchedRecords } from './batches.ts';
 import { asError, type KafkaClient, KafkaError, orThrow, type Partition } from './kafka-client.ts';
-import type { KafkaLibrary } from './library.ts';
-import { type KafkaRecord, PROBE_HEADER, type StoredRecord } from './records.ts';
+import { fetchBatches, type KafkaLibrary } from './library.ts';
+import type { KafkaRecord } from './records.ts';
 
 /** The special timestamps with which a ListOffsets request asks for the start and the end of a partition. */
 const ENDS = { earliest: -2, now: -1 } as const;
-/**
- * The bit in a batch's attributes which says that the broker, and not the producer, has set the records' timestamps.
- */
-const LOG_APPEND_TIME = 8;
 const NO_REPLICA = -1;
 /** A producer id that no real producer has, because Kafka assigns the ids from 0 upwards. */
 const UNUSED_PRODUCER_ID = 2n ** 63n - 1n;
@@ -81,58 +78,6 @@ export const listOffsets = (
   });
 
 /**
- * The result of one fetch. `next` is the offset for the next fetch. At the end of the partition or at an open
- * transaction, `next` is the offset that was asked for, and `wallMs` is null.
- */
-export type FetchedRecords = {
-  readonly records: StoredRecord[];
-  readonly next: number;
-  readonly wallMs: number | null;
-};
-
-/**
- * Returns the fetched records without transaction markers, records of aborted transactions and the nodes' probe
- * records.
- */
-function committedRecords(
-  { IS_CONTROL, IS_TRANSACTIONAL }: KafkaLibrary,
-  part: fetchV13.FetchResponsePartition,
-  from: number,
-): FetchedRecords {
-  const batches = part.records ?? [];
-  // The broker lists where each aborted transaction begins. The transaction ends at its producer's next marker, perhaps
-  // in a later fetch.
-  const aborted = groupBy(part.abortedTransactions ?? [], ({ producerId }) => producerId);
-  const records: StoredRecord[] = [];
-  let next = from;
-  for (const batch of batches) {
-    const { attributes, firstOffset, producerId } = batch;
-    // Take the next offset from the batch's header, because compaction may have removed the batch's last records.
-    next = Number(firstOffset) + batch.lastOffsetDelta + 1;
-    const ofProducer = aborted.get(producerId) ?? [];
-    if (attributes & IS_CONTROL) {
-      aborted.set(
-        producerId,
-        ofProducer.filter((one) => one.firstOffset > firstOffset),
-      );
-      continue;
-    }
-    if (attributes & IS_TRANSACTIONAL && ofProducer.some((one) => one.firstOffset < next)) continue;
-    for (const { key, value, headers: stored, offsetDelta, timestampDelta } of batch.records) {
-      const offset = Number(firstOffset) + offsetDelta;
-      const headers = stored.map(([name, bytes]) => [String(name), bytes] as const);
-      const wallMs = Number(
-        attributes & LOG_APPEND_TIME ? batch.maxTimestamp : batch.firstTimestamp + timestampDelta,
-      );
-      if (offset >= from && headers.at(-1)?.[0] !== PROBE_HEADER)
-        records.push({ key, value, headers, offset, wallMs: Math.max(0, wallMs) });
-    }
-  }
-  const wallMs = records[0]?.wallMs ?? (batches[0] === undefined ? null : Number(batches[0].maxTimestamp));
-  return { records, next, wallMs };
-}
-
-/**
  * Fetches from partitions of one topic. At each leader, the first partition that has records returns at least one
  * batch, even if the batch exceeds the byte limits.
  */
@@ -157,17 +102,25 @@ export const fetchRecords = (
     }));
     const target = waitMs === 0 ? { address } : ({ address, lane: 'fetch', waitMs } as const);
     const terms = [waitMs, 1, maxBytes, library.FetchIsolationLevels.READ_COMMITTED, ...NO_SESSION] as const;
-    const answer = await client.ask(target, library.fetchV13, ...terms, [{ topicId, partitions }], [], '');
+    const answer = await client.ask(
+      target,
+      fetchBatches(library),
+      ...terms,
+      [{ topicId, partitions }],
+      [],
+      '',
+    );
     client.check(answer, 'Read', `topic ${topic}`);
     const parts = new Map(
       answer.responses.flatMap((one) => one.partitions).map((one) => [one.partitionIndex, one]),
     );
+    const decoder = new FetchDecoder(library);
     return ({ partition, from }) => {
       const part = parts.get(partition);
       // A client that is over its quota gets an empty answer.
       if (part === undefined) return { records: [], next: from, wallMs: null };
       client.check(part, 'Read', `topic ${topic}`);
-      return committedRecords(library, part, from);
+      return decoder.committedRecords(part, { topic, partition, from });
     };
   });
 

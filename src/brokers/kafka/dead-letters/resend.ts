@@ -3,6 +3,7 @@
  * members that use the SDK read.
  */
 
+import { DECOMPRESSION_LIMITS } from '../../../core/primitives/decompression-limits.ts';
 import { counted } from '../../../core/primitives/figure-text.ts';
 import { sum } from '../../../core/primitives/lists.ts';
 import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
@@ -56,6 +57,9 @@ export async function writeCopies(
 ): Promise<void> {
   const topic = resentTopic(consumerGroup);
   const records = originals.map((original) => encodeLetter(original));
+  const neededBytes = sum(records.map(bytesOf)) + EXTERNAL_LIMITS.kafkaLetterOverheadBytes;
+  if (neededBytes > DECOMPRESSION_LIMITS.kafkaBatchBytes)
+    throw new Error('A copy of the message would be too large for the SDK to decompress.');
   const batch = { ...orThrow((await client.partitionsOf(topic))[0]), records };
   const isWritten = async (): Promise<boolean> => {
     const [outcome] = await produce(client, [batch], {
@@ -67,7 +71,6 @@ export async function writeCopies(
     return true;
   };
   if (await isWritten()) return;
-  const neededBytes = sum(records.map(bytesOf)) + EXTERNAL_LIMITS.kafkaLetterOverheadBytes;
   await changeSettings(client, topic, { 'max.message.bytes': neededBytes });
   await untilApplied(`the higher max.message.bytes of ${topic}`, isWritten);
 }

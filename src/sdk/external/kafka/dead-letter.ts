@@ -6,6 +6,7 @@ import { isKafkaError, type KafkaClient, orThrow } from '../../../brokers/kafka/
 import { encodeLetter, type Failure, type Original } from '../../../brokers/kafka/client/letters.ts';
 import { produce } from '../../../brokers/kafka/client/partitions.ts';
 import { bytesOf, deadLetterTopic, type KafkaRecord } from '../../../brokers/kafka/client/records.ts';
+import { DECOMPRESSION_LIMITS } from '../../../core/primitives/decompression-limits.ts';
 import { KAFKA_LIMITS } from './settings.ts';
 
 type WriteSettings = Parameters<typeof produce>[2];
@@ -42,7 +43,9 @@ export async function storeDeadLetter(
     (await produce(client, [{ ...partition, records: [record] }], how))[0];
   const isTooLarge = (outcome: unknown): boolean =>
     isKafkaError(outcome, 'MESSAGE_TOO_LARGE', 'RECORD_LIST_TOO_LARGE');
-  const letter = encodeLetter(original, failure);
+  // Stay well below the size up to which the nodes decompress a letter.
+  const isReadable = bytesOf(original.record) <= DECOMPRESSION_LIMITS.kafkaBatchBytes / 2;
+  const letter = isReadable ? encodeLetter(original, failure) : cutLetter(original, failure);
   let outcome = bytesOf(letter) > KAFKA_LIMITS.plainLetterBytes ? null : await write(letter, settings);
   // Try again with gzip. Kafka's size limit applies to the compressed batch, so the original may have fitted only
   // because it was compressed.

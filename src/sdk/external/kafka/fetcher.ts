@@ -3,6 +3,8 @@
  * down delays only its own partitions. Kafka keeps one committed offset for each partition, which must never move past
  * an unacknowledged record.
  */
+
+import { BatchTooLargeError } from '../../../brokers/kafka/client/batches.ts';
 import type { Offsets } from '../../../brokers/kafka/client/coordinators.ts';
 import {
   isKafkaError,
@@ -165,7 +167,11 @@ export class Fetcher {
         cursor.failures = 0;
       } catch (error) {
         cursor.failures += 1;
-        cursor.retryAtMs = performance.now() + pauseMs(KAFKA_LIMITS.retryPauseMs, cursor.failures);
+        const waitMs =
+          error instanceof BatchTooLargeError
+            ? KAFKA_LIMITS.tooLargePauseMs
+            : pauseMs(KAFKA_LIMITS.retryPauseMs, cursor.failures);
+        cursor.retryAtMs = performance.now() + waitMs;
         this.#listener.onFailure(error, cursor.failures);
       }
     }

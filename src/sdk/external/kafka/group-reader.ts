@@ -3,6 +3,8 @@
  * reader keeps its membership through failures of brokers, because joining as a new member would cause a rebalance, and
  * deliver the uncommitted messages again.
  */
+
+import { BatchTooLargeError } from '../../../brokers/kafka/client/batches.ts';
 import { committedOf } from '../../../brokers/kafka/client/coordinators.ts';
 import { isKafkaError, type KafkaClient, orThrow } from '../../../brokers/kafka/client/kafka-client.ts';
 import { isLoginRefusal, type KafkaLibrary } from '../../../brokers/kafka/client/library.ts';
@@ -172,7 +174,7 @@ export class GroupReader {
   }
 
   #report(error: unknown, failures: number): void {
-    const isRefused = isLasting(this.#client.library, error);
+    const isRefused = error instanceof BatchTooLargeError || isLasting(this.#client.library, error);
     if ((!isRefused && failures < KAFKA_LIMITS.failuresBeforeReport) || this.#closing.signal.aborted) return;
     this.#listener.onFailure(error, isRefused);
   }

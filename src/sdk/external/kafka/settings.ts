@@ -25,6 +25,8 @@ export const KAFKA_LIMITS = {
    */
   joinMs: 300_000,
   retryPauseMs: { first: 100, longest: 1_000 },
+  /** The pause after a batch that is too large. It is long, because each attempt decompresses up to the limit. */
+  tooLargePauseMs: 30_000,
   /**
    * An error is reported only after this many failures in a row, because leaders and coordinators also move in normal
    * operation.

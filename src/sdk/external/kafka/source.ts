@@ -1,4 +1,6 @@
 /** Gives a consumer the messages of one topic on Kafka, and those that were resent to its group. */
+
+import { BatchTooLargeError } from '../../../brokers/kafka/client/batches.ts';
 import { KafkaClient } from '../../../brokers/kafka/client/kafka-client.ts';
 import { type Original, originalOf } from '../../../brokers/kafka/client/letters.ts';
 import { causeOf, type KafkaLibrary, loadKafka } from '../../../brokers/kafka/client/library.ts';
@@ -84,7 +86,11 @@ class KafkaSource implements Source {
 
   #report(error: unknown, isLasting: boolean): void {
     const { cluster, topic } = this.#place;
-    const message = `Topic ${topic} on Kafka cluster ${cluster.name}: ${causeOf(error)}`;
+    const remedy =
+      error instanceof BatchTooLargeError
+        ? " The partition waits there. Read the batch with Kafka's own client in the same group, or pass over it with `pollux consumer-group skip`."
+        : '';
+    const message = `Topic ${topic} on Kafka cluster ${cluster.name}: ${causeOf(error)}${remedy}`;
     if (performance.now() - this.#reported.sinceMs >= KAFKA_LIMITS.reportAgainMs)
       this.#reported = { sinceMs: performance.now(), messages: new Set() };
     if (this.#reported.messages.has(message)) return;

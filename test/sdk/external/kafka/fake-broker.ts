@@ -5,6 +5,7 @@ import { KafkaClient, type Target } from '../../../../src/brokers/kafka/client/k
 import { type KafkaLibrary, loadKafka } from '../../../../src/brokers/kafka/client/library.ts';
 import { resentTopic } from '../../../../src/brokers/kafka/client/records.ts';
 import type { SourcePlace } from '../../../../src/sdk/external/port.ts';
+import { batchBytes, tooLargeBatch } from '../../../brokers/kafka/batch-bytes.ts';
 
 const TOPIC = 'clicks';
 const GROUP = 'billing';
@@ -39,7 +40,8 @@ type Entry =
   | string
   | { readonly aborted: string }
   | { readonly committed: string }
-  | { readonly marker: true };
+  | { readonly marker: true }
+  | { readonly tooLarge: true };
 
 export class FakePartition {
   /** Each entry is a batch, and its index is its offset. */
@@ -50,6 +52,7 @@ export class FakePartition {
   isSilent = false;
 }
 
+type Request = { readonly api: { readonly key: number } };
 type Wanted = { readonly partition: number; readonly fetchOffset: bigint };
 type Commit = { readonly partitionIndex: number; readonly committedOffset: bigint };
 type Produced = { readonly topic: string; readonly partition: number; readonly value: Buffer };
@@ -77,13 +80,13 @@ class FakeBroker {
   }
 
   /** Takes the place of `KafkaClient.ask`. The values are the arguments of the library's request. */
-  async ask(target: Target, api: unknown, values: readonly unknown[]): Promise<unknown> {
+  async ask(target: Target, api: Request, values: readonly unknown[]): Promise<unknown> {
     const library = this.#library;
+    if (api.api.key === library.fetchV13.api.key)
+      return this.#fetch(target, (values[6] as [{ partitions: [Wanted] }])[0].partitions[0]);
     switch (api) {
       case library.metadataV12:
         return this.#metadata(values[0] as string[]);
-      case library.fetchV13:
-        return this.#fetch(target, (values[6] as [{ partitions: [Wanted] }])[0].partitions[0]);
       case library.listOffsetsV7:
         return { topics: this.#ofEachPartition(({ oldest }) => ({ offset: BigInt(oldest) })) };
       case library.produceV9:
@@ -184,8 +187,8 @@ class FakeBroker {
     const part = {
       partitionIndex,
       errorCode: from < oldest || from > entries.length ? ERRORS.offsetOutOfRange : fetchError,
-      records: entries.map((entry, offset) => this.#batchOf(entry, offset)).slice(from),
-      abortedTransactions: entries.flatMap((entry, offset) =>
+      batches: Buffer.concat(entries.slice(from).map((entry, at) => this.#batchOf(entry, from + at))),
+      aborted: entries.flatMap((entry, offset) =>
         offset >= from && typeof entry === 'object' && 'aborted' in entry
           ? { producerId: PRODUCER_ID, firstOffset: BigInt(offset) }
           : [],
@@ -197,16 +200,13 @@ class FakeBroker {
   #batchOf(entry: Entry, offset: number) {
     const { IS_CONTROL, IS_TRANSACTIONAL } = this.#library;
     const isPlain = typeof entry === 'string';
+    if (!isPlain && 'tooLarge' in entry) return tooLargeBatch(offset);
     const value = Buffer.from(isPlain ? entry : Object.values(entry).join());
-    return {
+    return batchBytes([{ value }], {
+      offset,
       attributes: isPlain ? 0 : IS_TRANSACTIONAL | ('marker' in entry ? IS_CONTROL : 0),
       producerId: isPlain ? -1n : PRODUCER_ID,
-      firstOffset: BigInt(offset),
-      lastOffsetDelta: 0,
-      firstTimestamp: 1n,
-      maxTimestamp: 1n,
-      records: [{ key: null, value, headers: [], offsetDelta: 0, timestampDelta: 0n }],
-    };
+    });
   }
 }
 
@@ -215,7 +215,7 @@ export async function useFakeBroker(t: TestContext): Promise<FakeBroker> {
   const library = await loadKafka();
   assert.ok(library.ok);
   const broker = new FakeBroker(library.value);
-  t.mock.method(KafkaClient.prototype, 'ask', (target: Target, api: unknown, ...values: unknown[]) =>
+  t.mock.method(KafkaClient.prototype, 'ask', (target: Target, api: Request, ...values: unknown[]) =>
     broker.ask(target, api, values),
   );
   t.mock.method(KafkaClient.prototype, 'connect', async () => {

@@ -237,3 +237,18 @@ test('a source that closes commits what is done, and then leaves the group', asy
   assert.equal(partition.committed, 1);
   assert.equal(broker.hasLeft, true);
 });
+
+test('a batch that is too large holds up only its partition, and is reported with the way out', async (t) => {
+  const { bodies, problems, partition, first, pass } = await startReading(
+    t,
+    { entries: ['before', { tooLarge: true }, 'after'] },
+    { entries: ['beside'] },
+  );
+  first('before').acknowledge();
+  await pass();
+  assert.deepEqual([bodies().sort(), partition.committed, problems.length], [['before', 'beside'], 1, 1]);
+  assert.match(
+    problems.join(),
+    /^brokerRefused: .*offsets 1 to 1 in partition 0 .*64 MiB.*consumer-group skip/,
+  );
+});
