@@ -314,6 +314,7 @@ const fixedPartOf = (topic: Topic | undefined) => ({
   writeStop: null,
   batchBytes: 0,
   kafkaNotes: [],
+  leftClusters: [],
 });
 
 /**

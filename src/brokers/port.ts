@@ -6,6 +6,7 @@
 import type { Result } from '../core/primitives/refusal.ts';
 import type { Command } from '../core/state/command.ts';
 import type { ChangeView, Holder, TopicPlace } from '../core/state/topic-view.ts';
+import type { Closing, ClosingCheck, WritableOutcome } from '../core/topics/closings.ts';
 import type { BrokerDetails, ConsumerDetails, TopicDetails } from '../core/topics/details.ts';
 import type { Inventory } from '../core/topics/inventory.ts';
 import type {
@@ -178,10 +179,12 @@ export type TopicBroker = Searcher & {
    */
   planClosing?(side: Side, purpose: ClosingPurpose): Promise<Result<ClosingPlan>>;
   /**
-   * Closes the topic to producers, or reopens it. The result survives a failover. `KINDS` says which producers are
-   * stopped on each kind of broker.
+   * Closes the topic to producers, or reopens it, and reads the result back. The result survives a failover. `KINDS`
+   * says which producers are stopped on each kind of broker.
    */
-  setWritable(side: Side, isWritable: boolean): Promise<Result<unknown>>;
+  setWritable(side: Side, isWritable: boolean): Promise<Result<WritableOutcome>>;
+  /** Checks that a side is still closed, and otherwise closes it again. It only reads while the side is closed. */
+  keepClosed(closing: Closing): Promise<Result<ClosingCheck>>;
   /**
    * Finds what the consumer groups still have to read on this side of a move. With `upTo`, only the messages before
    * these offsets count. `delayedUpTo` limits the messages with a delay level in the same way.

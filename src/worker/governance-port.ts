@@ -10,6 +10,7 @@ import type { Result } from '../core/primitives/refusal.ts';
 import type { ChangeView } from '../core/state/topic-view.ts';
 import type { BacklogPage, BacklogQuery } from '../core/topics/backlogs.ts';
 import type { ClientQuery, SampledClients } from '../core/topics/clients.ts';
+import type { WritableOutcome } from '../core/topics/closings.ts';
 import type { DetailViews } from '../core/topics/details.ts';
 import type { FlowViews } from '../core/topics/flows/views.ts';
 import type { InspectionViews } from '../core/topics/inspection/views.ts';
@@ -38,7 +39,7 @@ export type ProvisioningViews = {
     readonly purpose: ClosingPurpose;
   }): Promise<Result<ClosingPlan>>;
   /** Closes the topic `cluster/name` at its brokers if its writes are stopped, and otherwise reopens it. */
-  applyWriteStop(query: { readonly key: string }): Promise<Result<unknown>>;
+  applyWriteStop(query: { readonly key: string }): Promise<Result<readonly WritableOutcome[]>>;
 };
 
 export type Views = NotificationViews &

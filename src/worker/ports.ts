@@ -11,7 +11,7 @@ import type { SubjectKind } from '../core/alerts/subject.ts';
 import type { MoveProbeResult } from '../core/leader/move-probes.ts';
 import type { BrokerAnswer, MoveAsk } from '../core/leader/rocketmq-port.ts';
 import type { MaintenanceRequest } from '../core/leader/session-requests.ts';
-import type { ClusterName, GroupName, NodeName } from '../core/primitives/identifiers.ts';
+import type { ClusterName, GroupKey, GroupName, NodeName } from '../core/primitives/identifiers.ts';
 import type { Result } from '../core/primitives/refusal.ts';
 import type { Application } from '../core/state/applications/application.ts';
 import type { ServiceHost } from '../core/state/applications/service.ts';
@@ -19,6 +19,7 @@ import type { ChangeView, Holder, TopicView } from '../core/state/topic-view.ts'
 import type { BacklogPage, BacklogQuery } from '../core/topics/backlogs.ts';
 import type { SetTraits } from '../core/topics/broker-settings.ts';
 import type { ClientQuery, SampledClients } from '../core/topics/clients.ts';
+import type { Closing } from '../core/topics/closings.ts';
 import type { Declaration } from '../core/topics/consumer-groups.ts';
 import type { SampledHolder } from '../core/topics/readings.ts';
 import type { Finding, Job } from '../core/topics/samples.ts';
@@ -159,6 +160,10 @@ export type WriteStop = NonNullable<TopicView['writeStop']> &
 
 export type WriteStopCalls = {
   writeStops(): readonly WriteStop[];
+  closings(): Promise<readonly Closing[]>;
+  /** The closings of one topic, after a Raft read barrier, so that a topic is not closed by an outdated state. */
+  currentClosings(cluster: string, topic: string): Promise<Result<readonly Closing[]>>;
+  isDeclaredAgain(external: GroupKey, topic: string): boolean;
   /**
    * Returns which type of record in the state declares the topic, and the broker sets whose masters have to be
    * reconciled after its writes are stopped.

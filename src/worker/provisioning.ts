@@ -7,8 +7,10 @@ import { EXTERNAL_LIMITS } from '../brokers/port.ts';
 import { askForEach } from '../brokers/rocketmq/requests.ts';
 import type { GroupKey } from '../core/primitives/identifiers.ts';
 import { keyParts } from '../core/primitives/identifiers.ts';
+import { isSameLayout } from '../core/primitives/queue-counts.ts';
 import type { Result } from '../core/primitives/refusal.ts';
 import { accepted, refused } from '../core/primitives/refusal.ts';
+import type { WritableOutcome } from '../core/topics/closings.ts';
 import type { Side } from '../core/topics/sides.ts';
 import { closingPlan } from './closing-plan.ts';
 import type { Feature, FeaturePorts } from './feature.ts';
@@ -25,9 +27,15 @@ async function setAsDeclaredNow(node: RemoteNode, brokerOf: BrokerOf, side: Side
   const task = await node.provisionTask(`${side.cluster}/${side.topic}`, []);
   if (!task.ok) return task;
   const { sides, isWritable } = task.value;
-  return sides[0]?.change?.sinceIndex === side.change?.sinceIndex && isWritable !== null
-    ? brokerOf(side.kind).setWritable(side, isWritable)
-    : refused('stale', `The queues of ${side.topic} have begun to change.`);
+  const { change, queues, topic } = side;
+  if (sides[0]?.change?.sinceIndex !== change?.sinceIndex || isWritable === null)
+    return refused('stale', `The queues of ${topic} have begun to change.`);
+  const set = await brokerOf(side.kind).setWritable(side, isWritable);
+  // A move must not send producers to a side that refuses them. Elsewhere that is no failure, because consumers can read.
+  const isMoveTarget = change?.phase === 'preparing' && isSameLayout(queues, change.to);
+  return set.ok && isMoveTarget && set.value.stillClosed !== undefined
+    ? refused('brokerRefused', set.value.stillClosed)
+    : set;
 }
 
 /** Provisions each side of the topic as declared, and only then tells the consumer groups that they may read. */
@@ -130,7 +138,7 @@ export class Provisioning implements Feature {
    * Closes or reopens the topic at its brokers now. The leader would do that within seconds, but this way the request
    * that stopped the writes can report the brokers' answer.
    */
-  async #applyWriteStop(key: string): Promise<Result<unknown>> {
+  async #applyWriteStop(key: string): Promise<Result<readonly WritableOutcome[]>> {
     const task = await this.#ports.node.provisionTask(key, []);
     if (!task.ok) return task;
     const { sides, isWritable } = task.value;

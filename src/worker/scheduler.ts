@@ -11,6 +11,7 @@ import { QueueChangeDriver } from './changes/driver.ts';
 import { moveProcedure } from './changes/move.ts';
 import { StalledChanges } from './changes/stalled-changes.ts';
 import { CollisionWatch } from './collision-watch.ts';
+import { ClosingWatch } from './closing-watch.ts';
 import { detailViews } from './details.ts';
 import { ExternalWatch } from './external-watch.ts';
 import type { Applications, Feature, FeaturePorts } from './feature.ts';
@@ -68,7 +69,9 @@ export class Scheduler {
     const streams = streamsWork(ports);
     const readings = new Readings(ports);
     const flows = new Flows(ports, readings);
-    const provisioning = new Provisioning(ports, readings);
+    const closings = new ClosingWatch(ports);
+    const closingPorts = { ...ports, withBrokers: closings.withBrokers };
+    const provisioning = new Provisioning(closingPorts, readings);
     const external = new ExternalWatch(ports, provisioning);
     const inspection = new Inspection(ports, flows, external);
     const report = new Reporter(ports, flows, inspection);
@@ -90,7 +93,7 @@ export class Scheduler {
       propose: (command) => ports.node.propose(command),
       procedures: {
         rocketmq: rocketmqProcedure(ports),
-        move: moveProcedure(ports),
+        move: moveProcedure(closingPorts),
         ...(streams && { streams: streams.procedure }),
       },
     });
@@ -101,6 +104,7 @@ export class Scheduler {
       new BrokerSets(ports),
       this.setMoveSteps,
       provisioning,
+      closings,
       readings,
       new SampleChecks(ports, readings),
       flows,

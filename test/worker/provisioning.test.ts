@@ -31,7 +31,10 @@ async function toldAfter(later: ProvisionTask): Promise<boolean[]> {
       task = later;
       return accepted(null);
     },
-    setWritable: async (_side, isWritable) => accepted(told.push(isWritable)),
+    async setWritable(_side, isWritable) {
+      told.push(isWritable);
+      return accepted({});
+    },
   };
   const node = { provisionTask: async () => accepted(task) } as unknown as Parameters<
     typeof provisionSides

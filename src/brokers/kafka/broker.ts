@@ -6,7 +6,7 @@ import type { Result } from '../../core/primitives/refusal.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
 import type { ExternalCluster, Topic } from '../../core/state/state.ts';
 import type { Holder } from '../../core/state/topic-view.ts';
-import type { EndOffsets, Remainder, Side } from '../../core/topics/sides.ts';
+import type { ClosingPlan, EndOffsets, Remainder, Side } from '../../core/topics/sides.ts';
 import { remainderOf } from '../../core/topics/sides.ts';
 import type { BrokerHost } from '../host.ts';
 import { holderKey } from '../host.ts';
@@ -14,13 +14,14 @@ import type { Sampled, SampleOrder, TopicBroker } from '../port.ts';
 import type { SearchPace } from '../search-pace.ts';
 import { type At, type AtPlace, type Cluster, openCluster, refuseFailure } from './access.ts';
 import { ClientPool, type Lease } from './client-pool.ts';
-import { closeTopic, planClosing, reopenTopic } from './closing/closing.ts';
+import { closeTopic, keepClosed, planClosing, reopenTopic } from './closing/closing.ts';
 import { groupsWithUnreadCopies, warningsOfLetters } from './dead-letters/leaving.ts';
 import { getLetter, listLetters } from './dead-letters/read.ts';
 import { resendMessage } from './dead-letters/resend.ts';
 import { settleLetters } from './dead-letters/settle.ts';
 import { consumerDetails, topicDetails } from './details.ts';
 import { FirstMessages } from './first-messages.ts';
+import { warningsOfUnseenGroups } from './groups.ts';
 import { existingAmong, takeInventory } from './inventory.ts';
 import { notesOf } from './notes.ts';
 import { replicaHealth } from './replicas.ts';
@@ -91,6 +92,12 @@ async function remainder(
       `${group} has not finished its resent messages on ${here.place.group}, which only the SDK and the gateway read`,
   );
   return { ...ofQueues, obstacles: [...ofQueues.obstacles, ...ofCopies], settleMs: 0, closeDelayMs: 0 };
+}
+
+async function planMove(here: AtPlace, mayReadMessages: boolean): Promise<ClosingPlan> {
+  const plan = await planClosing(here, 'move');
+  const ofLetters = mayReadMessages ? await warningsOfLetters(here) : [];
+  return { ...plan, warnings: [...plan.warnings, ...ofLetters, ...(await warningsOfUnseenGroups(here))] };
 }
 
 /** Opens each Kafka cluster when one request first needs it. `close` returns the clients to the pool. */
@@ -166,17 +173,18 @@ export function openKafka(
     existing: (holder, names) => ofHolder(holder, ({ client }) => existingAmong(client, names)),
     provision: (side) => ofSide(side, (here) => provision(here, side, notesOf(node, here.place), node)),
     planClosing: (side, purpose) =>
-      ofSide(side, async (here) => {
-        const plan = await planClosing(here, purpose);
-        const ofLetters =
-          purpose === 'move' && brokers.mayReadMessages(brokers.self) ? await warningsOfLetters(here) : [];
-        return { ...plan, warnings: [...plan.warnings, ...ofLetters] };
-      }),
+      ofSide(side, (here) =>
+        purpose === 'move'
+          ? planMove(here, brokers.mayReadMessages(brokers.self))
+          : planClosing(here, purpose),
+      ),
     setWritable: (side, isWritable) =>
       ofSide(side, (here) => {
         const notes = notesOf(node, here.place);
         return isWritable ? reopenTopic(here, notes) : closeTopic(here, side, notes);
       }),
+    keepClosed: (closing) =>
+      ofSide(closing.side, (here) => keepClosed(here, closing, notesOf(node, here.place))),
     remainder: (side, upTo) =>
       ofSide(side, (here) =>
         remainder(here, side, upTo, brokers.mayReadMessages(brokers.self) ? firstMessages : null),

@@ -1,6 +1,7 @@
 /** Finds the consumer groups of a cluster, with their offsets and members, in the classic protocol and in that of Kafka 4. */
-import { groupBy } from '../../core/primitives/lists.ts';
+import { firstNames, groupBy } from '../../core/primitives/lists.ts';
 import { EXTERNAL_LIMITS } from '../port.ts';
+import type { AtPlace } from './access.ts';
 import { type Assignment, decodeAssignment, decodeSubscription } from './client/consumer-protocol.ts';
 import { committedOffsets, findCoordinators, type Offsets } from './client/coordinators.ts';
 import { asError, type KafkaClient, type Metadata, orThrow, type Target } from './client/kafka-client.ts';
@@ -55,12 +56,40 @@ function subscriptionIn({ library }: KafkaClient, bytes: Buffer): string[] {
   }
 }
 
-async function listAt(client: KafkaClient, broker: Target) {
+/**
+ * The protocol types of consumer groups. The type is empty for consumers that assign partitions to themselves. Kafka
+ * Connect and other users of groups have types of their own.
+ */
+const CONSUMER_TYPES = ['consumer', ''];
+/** The types of Kafka 4's groups that read topics, but whose positions pollux does not read. */
+const UNSEEN_TYPES = ['share', 'streams'];
+const UNSEEN_GROUPS_NAMED = 5;
+
+async function listAt(client: KafkaClient, broker: Target, types = CONSUMER_TYPES) {
   const answer = await client.ask(broker, client.library.listGroupsV4, [], []);
   client.check(answer, 'Describe', 'the cluster');
-  // Keep only consumer groups. The protocol type is empty for consumers that assign partitions to themselves. Kafka
-  // Connect and other users of groups have protocol types of their own.
-  return answer.groups.filter(({ protocolType }) => protocolType === 'consumer' || protocolType === '');
+  return answer.groups.filter(({ protocolType }) => types.includes(protocolType));
+}
+
+/** Warns of the groups that a move of the topic could leave behind unnoticed. */
+export async function warningsOfUnseenGroups({ client, place }: AtPlace): Promise<string[]> {
+  const { brokers } = await client.metadata([]);
+  const lists = await Promise.all(
+    brokers.map((broker) => listAt(client, broker, UNSEEN_TYPES).catch(asError)),
+  );
+  const names = lists
+    .flatMap((list) => (list instanceof Error ? [] : list.map(({ groupId }) => groupId)))
+    .sort();
+  if (names.length > 0)
+    return [
+      `Kafka cluster ${place.group} has share groups or streams groups (${firstNames(names, UNSEEN_GROUPS_NAMED)}). The move does not wait for them, and they do not follow it. Check with kafka-share-groups.sh and kafka-streams-groups.sh that none reads ${place.topic}.`,
+    ];
+  const failure = lists.find((list) => list instanceof Error);
+  return failure === undefined
+    ? []
+    : [
+        `pollux cannot tell whether ${place.group} has share groups or streams groups, for which a move does not wait. ${causeOf(failure)}`,
+      ];
 }
 
 async function membersAt(

@@ -20,7 +20,7 @@ import { probeBrokerSet, sendProbe } from './probe.ts';
 import { reposition, type TopicAtSet } from './reposition.ts';
 import { connectorOf } from './requests.ts';
 import { sampleSet } from './sample.ts';
-import { isKept, provision, remainder, type SetKeeper, setWritable } from './side.ts';
+import { isKept, keepClosed, provision, remainder, type SetKeeper, setWritable } from './side.ts';
 
 async function topicsAtSets(
   { node }: BrokerHost,
@@ -67,6 +67,7 @@ export const openRocketmq = (host: BrokerHost, pace: SearchPace, keeper: SetKeep
   provision: (side) => provision(host, keeper, side),
   isKept: (side) => isKept(host, keeper, side),
   setWritable: (side, isWritable) => setWritable(host, keeper, side, isWritable),
+  keepClosed: (closing) => keepClosed(host, keeper, closing),
   remainder: (side, upTo, delayedUpTo) => remainder(host, side, upTo, delayedUpTo),
   send: (places, batch) => send(host, places, batch),
   tail: (place, order) => atSet(host, place, (at) => tail(at, order)),

@@ -12,11 +12,12 @@ import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import type { Command } from '../../core/state/command.ts';
 import { RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
 import { GOVERNANCE_LIMITS } from '../../core/topics/limits.ts';
-import type { Reconciled, TopicTraits } from '../../core/topics/samples.ts';
+import type { Reconciled, SdkReconciled, TopicTraits } from '../../core/topics/samples.ts';
 import type { SetTask } from '../../core/topics/tasks.ts';
 import type { AdminConnection, AdminRequest } from '../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
 import type { GroupConfig, TopicConfig } from '../../rocketmq/wire/messages/admin.ts';
+import { readPermissionsBack } from './permissions.ts';
 import { reconcileSdkTopics, type SdkPorts } from './reconcile-sdk.ts';
 import { recordSettings } from './record-settings.ts';
 import { askEach, type Connect, readGroups, readTopics, updateGroup, updateTopic } from './requests.ts';
@@ -104,6 +105,8 @@ class Reconciler {
     await this.#remove(removedTopics.slice(0, LIMITS.topicsPerNote));
     const adoptedGroups = this.#ports.before?.sdk?.adoptedGroups ?? [];
     const sdk = await reconcileSdkTopics(this.#master, this.#task, this.#ports.sdk, adoptedGroups);
+    const closedTopics = await this.#readBack(held.value, sdk);
+    if (!closedTopics.ok) return closedTopics;
     const traits = traitsOf(this.#task, held.value, earlier);
     await this.#noteOrdered(traits);
     // Both steps ask the slaves. They run together, so that a silent slave costs one timeout.
@@ -117,10 +120,29 @@ class Reconciler {
       restoredTopics,
       traits,
       sdk,
+      closedTopics: closedTopics.value,
       deletedTopics: missing.filter((topic) => !restoredTopics.includes(topic)),
       problems: this.#refusals.slice(0, GOVERNANCE_LIMITS.problemsNamed).map(({ message }) => message),
       refusals: this.#refusals,
     });
+  }
+
+  async #readBack(held: Topics, sdk: SdkReconciled): Promise<Result<Reconciled['closedTopics']>> {
+    const { before, wallMs } = this.#ports;
+    const sdkTopics = this.#ports.sdk.topics;
+    const read = await readPermissionsBack(this.#master, {
+      task: this.#task,
+      sdkTopics,
+      held,
+      before,
+      wallMs,
+    });
+    if (!read.ok) return read;
+    const isReported = (name: string): boolean =>
+      this.#refusals.some((one) => one.name === name) ||
+      sdk.topics.some(({ topic, problem }) => topic === name && problem !== null);
+    this.#refusals.push(...read.value.refusals.filter(({ name }) => !isReported(name)));
+    return accepted(read.value.closedTopics);
   }
 
   async #change(noun: 'Topic' | 'Consumer group', name: string, request: AdminRequest): Promise<boolean> {

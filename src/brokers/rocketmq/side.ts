@@ -6,6 +6,7 @@ import { clusterName, type GroupName, groupName, keyParts } from '../../core/pri
 import { sum } from '../../core/primitives/lists.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { popRetryTopics } from '../../core/state/rocketmq/topic-queries.ts';
+import type { Closing, ClosingCheck, WritableOutcome } from '../../core/topics/closings.ts';
 import { backlogOf } from '../../core/topics/offsets.ts';
 import type { Reconciled } from '../../core/topics/samples.ts';
 import type { DelayLevelEnds, EndOffsets, QueueOffsets, Remainder, Side } from '../../core/topics/sides.ts';
@@ -14,6 +15,7 @@ import type { AdminConnection } from '../../rocketmq/client/admin-connection.ts'
 import type { BrokerHost } from '../host.ts';
 import { EXTERNAL_LIMITS } from '../port.ts';
 import { delayObstacles, readDelayEnds } from './old-queues.ts';
+import { isOpen, notKeptText } from './permissions.ts';
 import {
   askForEach,
   type Connect,
@@ -74,10 +76,17 @@ async function readConfig(broker: AdminConnection, topic: string) {
   return config === undefined ? refuseAbsent(topic) : accepted(config);
 }
 
-async function setPermission(broker: AdminConnection, topic: string, perm: number): Promise<Result<unknown>> {
-  const config = await readConfig(broker, topic);
-  if (!config.ok || config.value.perm === perm) return config;
-  return broker.ask(updateTopic(topic, { ...config.value, perm, attributes: null }));
+/** Sets the permission, and reads it back. Returns whether the topic was open before. */
+async function setPermission(broker: AdminConnection, topic: string, perm: number): Promise<Result<boolean>> {
+  const before = await readConfig(broker, topic);
+  if (!before.ok) return before;
+  if (before.value.perm !== perm) {
+    const done = await broker.ask(updateTopic(topic, { ...before.value, perm, attributes: null }));
+    const after = done.ok ? await readConfig(broker, topic) : done;
+    if (!after.ok) return after;
+    if (after.value.perm !== perm) return refused('brokerRefused', notKeptText(topic, after.value));
+  }
+  return accepted(isOpen(before.value));
 }
 
 type AtSlave = (connect: Connect, order: CopyOrder) => Promise<boolean>;
@@ -148,25 +157,28 @@ export async function isKept(host: BrokerHost, keeper: SetKeeper, side: Side): P
   return sets.every((set) => outcomeOf(side, set, keeper.lastResult(set)).ok);
 }
 
-export function setWritable(
+export async function setWritable(
   host: BrokerHost,
   keeper: SetKeeper,
   side: Side,
   isWritable: boolean,
-): Promise<Result<unknown>> {
+): Promise<Result<WritableOutcome>> {
   const { topic, change } = side;
   const perm = permissionOf(isWritable);
   const setDirectly = (broker: AdminConnection) => setPermission(broker, topic, perm);
-  const setByKeeper = async (master: AdminConnection, set: string): Promise<Result<unknown>> => {
+  const setByKeeper = async (master: AdminConnection, set: string): Promise<Result<boolean>> => {
     const before = await readConfig(master, topic);
-    if (!before.ok || before.value.perm === perm) return before;
+    if (!before.ok) return before;
+    const wasOpen = accepted(isOpen(before.value));
+    if (before.value.perm === perm) return wasOpen;
     const done = outcomeOf(side, groupName(set), await keeper.reconcile(groupName(set)));
     const after = await readConfig(master, topic);
-    if (!after.ok || after.value.perm === perm) return after;
+    if (!after.ok) return after;
+    if (after.value.perm === perm) return wasOpen;
     const state = isWritable ? 'closed' : 'open';
     return done.ok ? refused('stale', `Another declaration of ${topic} keeps it ${state} on ${set}.`) : done;
   };
-  return atMasters(
+  const wereOpen = await atMasters(
     host,
     side,
     // During a move the permission is set directly. The reconciliation leaves it alone then, because only the move
@@ -178,6 +190,42 @@ export function setWritable(
       (await connect(order.slaveAddress, setDirectly)).ok ||
       hasCopied(connect, { ...order, permissionOfTopic: topic }),
   );
+  return wereOpen.ok ? accepted({ wasOpen: wereOpen.value.includes(true) }) : wereOpen;
+}
+
+/** The slaves are not asked, because they copy the permission from their master within seconds. */
+export async function keepClosed(
+  host: BrokerHost,
+  keeper: SetKeeper,
+  { reason, side }: Closing,
+): Promise<Result<ClosingCheck>> {
+  const { topic, change, places } = side;
+  const closeByKeeper = async (master: AdminConnection, set: string): Promise<Result<boolean>> => {
+    const before = await readConfig(master, topic);
+    if (!before.ok) return before;
+    if (!isOpen(before.value)) return accepted(false);
+    const done = await keeper.reconcile(groupName(set));
+    const after = done.ok ? await readConfig(master, topic) : done;
+    if (!after.ok) return after;
+    return isOpen(after.value)
+      ? refused('brokerRefused', `The master of ${set} keeps ${topic} open.`)
+      : accepted(true);
+  };
+  const closeDirectly = (master: AdminConnection) => setPermission(master, topic, permissionOf(false));
+  const isReconciled = reason === 'stop' && change === undefined;
+  const wereOpen = await atMasters(host, side, isReconciled ? closeByKeeper : closeDirectly);
+  if (!wereOpen.ok)
+    return reason === 'left' && wereOpen.refusal.code === 'unknownTopic'
+      ? accepted({ found: 'deleted' })
+      : wereOpen;
+  const times = places.flatMap(({ group }) => {
+    const last = keeper.lastResult(groupName(group));
+    return last.ok ? (last.value.closedTopics?.find((one) => one.topic === topic)?.reopenedWallMs ?? []) : [];
+  });
+  return accepted({
+    found: wereOpen.value.includes(true) ? 'open' : 'closed',
+    ...(times.length > 0 && { reopenedWallMs: Math.max(...times) }),
+  });
 }
 
 /**

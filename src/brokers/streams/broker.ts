@@ -9,7 +9,7 @@ import type { BrokerHost } from '../host.ts';
 import { holderKey } from '../host.ts';
 import type { Subscription, TopicBroker } from '../port.ts';
 import type { SearchPace } from '../search-pace.ts';
-import { provision, release, remainder, setWritable } from './changes/side.ts';
+import { keepClosed, provision, release, remainder, setWritable } from './changes/side.ts';
 import type { StreamSubscription } from './dead-letters.ts';
 import { consumerDetails, TOPIC_DETAILS } from './details.ts';
 import { integerReply } from './master-session.ts';
@@ -85,6 +85,7 @@ export function openStreams(host: BrokerHost, pace: SearchPace, findInTail: Tail
     withProbeWriter: (holder, work) => withProbeWriter(host, holderKey(holder), work),
     provision: (side) => provision(host, side),
     setWritable: (side, isWritable) => setWritable(host, side, isWritable),
+    keepClosed: (closing) => keepClosed(host, closing),
     remainder: (side) => remainder(host, side),
     release: (side) => release(host, side),
     topicDetails: async () => accepted(TOPIC_DETAILS),

@@ -510,6 +510,25 @@ export const ALERTS = {
     page: 'guides/backlogs.md#declarations-and-what-the-brokers-hold',
     recheckMs: SAMPLING_MS,
   },
+  topicNotClosed: {
+    severity: 'warning',
+    subjects: ['topic'],
+    meaning:
+      'A topic that a stop or a move has closed was reopened at its brokers, or pollux cannot confirm that it is closed',
+    remedy:
+      "Find the person or the tool, such as Strimzi, that changes the topic's ACLs or settings. After a move, look for unread messages in the old topic, and delete that topic once you no longer need it.",
+    page: 'guides/rate-limits.md#when-somebody-undoes-a-closing',
+    recheckMs: SAMPLING_MS,
+  },
+  topicNotOpen: {
+    severity: 'warning',
+    subjects: ['topic'],
+    meaning: 'A topic on Kafka refuses writes because of an ACL or a size limit that pollux has not set',
+    remedy:
+      "Ask the cluster's administrator to remove the ACL or the limit that the alert names. pollux removes only its own.",
+    page: 'guides/kafka.md#how-a-topic-is-closed',
+    recheckMs: SAMPLING_MS,
+  },
   brokerGroupNotSampled: {
     severity: 'warning',
     subjects: ['group'],

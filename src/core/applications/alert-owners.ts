@@ -15,6 +15,8 @@ const ALSO_FOR_OWNERS: ReadonlySet<string> = new Set<AlertName>([
   'messagesVanished',
   'offsetBeyondEnd',
   'topicNotAsDeclared',
+  'topicNotClosed',
+  'topicNotOpen',
   'undeclaredStreams',
   'retentionNearLimit',
   'retentionHeld',

@@ -39,6 +39,7 @@ import type { Replicated } from './state-parts.ts';
 import { CONSUMER_GROUP_COMMANDS } from './tier/consumer-groups.ts';
 import { EXTERNAL_CLUSTER_COMMANDS } from './tier/external-clusters.ts';
 import { HISTORY_COMMANDS } from './tier/history-commands.ts';
+import { LEFT_CLUSTER_COMMANDS } from './tier/left-clusters.ts';
 import { MEMBER_COMMANDS } from './tier/members.ts';
 import { RESTORE_COMMANDS } from './tier/restore.ts';
 import { STOP_COMMANDS } from './tier/stops.ts';
@@ -71,6 +72,7 @@ const [first, ...others] = [
   ...STOP_COMMANDS,
   ...TOPIC_COMMANDS,
   ...QUEUE_CHANGE_COMMANDS,
+  ...LEFT_CLUSTER_COMMANDS,
   ...CONSUMER_GROUP_COMMANDS,
   ...APPLICATION_COMMANDS,
   ...EXTERNAL_CLUSTER_COMMANDS,

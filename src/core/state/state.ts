@@ -506,6 +506,8 @@ export const topicSchema = z.strictObject({
   batchBytes: countSchema.optional(),
   /** At most one for each Kafka cluster. It stays after a move, because the topic may return. */
   kafkaNotes: z.array(kafkaNoteSchema).optional(),
+  /** See `tier/left-clusters.ts`. `isClosed` is false if the tier itself may have reopened the old topic. */
+  leftClusters: z.array(z.strictObject({ external: groupKeySchema, isClosed: z.boolean() })).optional(),
 });
 export type Topic = Replicated<typeof topicSchema>;
 export type TopicQueues = Topic['queues'][number];

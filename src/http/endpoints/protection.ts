@@ -55,6 +55,12 @@ const APPLY_STOP: Readonly<
   async topic(ports, cluster, { name }) {
     const asked = await ports.governance.view('applyWriteStop', { key: `${cluster}/${name}` });
     const applied = asked.ok ? asked.value : asked;
+    const [stillClosed] = applied.ok ? applied.value.flatMap((one) => one.stillClosed ?? []) : [];
+    if (stillClosed !== undefined)
+      return refused(
+        'brokerRefused',
+        `pollux holds no stop of ${name} any more, but the topic is still closed. ${stillClosed}`,
+      );
     return applied.ok
       ? applied
       : refused(

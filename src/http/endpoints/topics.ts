@@ -25,6 +25,7 @@ function topicView({ featureLevel }: MetadataState, topic: Topic): TopicAnswer {
     writeStop: _stop,
     batchBytes: _bytes,
     kafkaNotes: _notes,
+    leftClusters: _left,
     ...fixed
   } = topic;
   return {

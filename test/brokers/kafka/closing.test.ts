@@ -4,7 +4,13 @@
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import { closeTopic, planClosing, reopenTopic } from '../../../src/brokers/kafka/closing/closing.ts';
+import {
+  closeTopic,
+  keepClosed,
+  planClosing,
+  reopenTopic,
+} from '../../../src/brokers/kafka/closing/closing.ts';
+import type { Closing } from '../../../src/core/topics/closings.ts';
 import type { ClosingPurpose, Side } from '../../../src/core/topics/sides.ts';
 import { FakeCluster, TOPIC, TOPIC_ID } from './fake-cluster.ts';
 
@@ -16,6 +22,8 @@ const plan = async (cluster: FakeCluster, purpose: ClosingPurpose) =>
 const close = async (cluster: FakeCluster, phase?: 'sealing' | 'draining') =>
   closeTopic(await cluster.at(), { topic: TOPIC, change: phase && { phase } } as Side, cluster.notes);
 const reopen = async (cluster: FakeCluster) => reopenTopic(await cluster.at(), cluster.notes);
+const check = async (cluster: FakeCluster, reason: Closing['reason']) =>
+  (await keepClosed(await cluster.at(), { reason, side: {} } as Closing, cluster.notes)).found;
 
 const producer = (state: 'open' | 'ended' | 'idempotent', agoMs = 0) => ({
   producerId: 7n,
@@ -31,16 +39,44 @@ describe('closing a topic on Kafka with an ACL', { concurrency: true }, () => {
     await close(cluster);
     await close(cluster);
     assert.deepEqual(cluster.denied, ['User:closed-by-pollux', 'User:*']);
-    assert.deepEqual([cluster.settings, cluster.probes, cluster.facts.kafkaNote], [{}, 0, undefined]);
+    assert.deepEqual([cluster.settings, cluster.probes], [{}, 0]);
+    cluster.facts.kafkaNote = {};
     await reopen(cluster);
     assert.deepEqual(cluster.denied, []);
   });
 
-  it("an administrator's own denial stays", async () => {
+  it("an administrator's own denial stays, and is reported", async () => {
     const cluster = clusterWith({ denied: ['User:*'] });
     await close(cluster);
-    await reopen(cluster);
+    assert.match(String((await reopen(cluster)).stillClosed), /an ACL on clicks denies them/);
     assert.deepEqual(cluster.denied, ['User:*']);
+  });
+
+  it("the tier's denial is removed although its mark was deleted, and a later denial is not", async () => {
+    const cluster = clusterWith({});
+    await close(cluster);
+    cluster.denied = ['User:*'];
+    assert.equal(await check(cluster, 'stop'), 'closed');
+    assert.deepEqual([await reopen(cluster), cluster.denied], [{}, []]);
+    cluster.denied = ['User:*'];
+    assert.ok((await reopen(cluster)).stillClosed);
+  });
+
+  it('a check restores a deleted denial', async () => {
+    const cluster = clusterWith({});
+    await close(cluster);
+    cluster.denied = [];
+    assert.deepEqual([await check(cluster, 'stop'), await check(cluster, 'stop')], ['open', 'closed']);
+  });
+
+  it('after a move, a check closes the same topic again, but not a new one of its name', async () => {
+    const cluster = clusterWith({});
+    await close(cluster, 'sealing');
+    assert.deepEqual([await check(cluster, 'left'), cluster.probes], ['closed', 1]);
+    Object.assign(cluster, { denied: [], settings: {} });
+    assert.deepEqual([await check(cluster, 'left'), cluster.settings], ['open', LIMITED]);
+    Object.assign(cluster, { denied: [], settings: {}, topicId: 'id-of-a-new-topic' });
+    assert.deepEqual([await check(cluster, 'left'), cluster.settings, cluster.denied], ['deleted', {}, []]);
   });
 
   it('a move adds the size limit for super users, and probes only while it seals', async () => {

@@ -29,6 +29,7 @@ export class FakeCluster {
   hasAuthorizer = true;
   hasOtherAcls = true;
   clusterRight: 'Alter' | 'Describe' | null = 'Alter';
+  topicId = TOPIC_ID;
   probes = 0;
   /** What the tier has stored about the topic in its replicated state. */
   facts: { featureLevel: number; batchBytes?: number; kafkaNote?: Partial<KafkaNote> } = {
@@ -51,7 +52,7 @@ export class FakeCluster {
     Object.assign(client, {
       ask: async (_target: unknown, api: unknown, first: never) => answers.get(api)?.(first),
     });
-    return { client, place: { topic: TOPIC }, facts: this.facts } as unknown as AtPlace;
+    return { client, place: { topic: TOPIC, group: 'events' }, facts: this.facts } as unknown as AtPlace;
   }
 
   #answers(library: KafkaLibrary) {
@@ -81,7 +82,7 @@ export class FakeCluster {
     const topicAuthorizedOperations = this.denied.includes('User:*') ? 0 : -1;
     return {
       brokers: [{ nodeId: 1, host: 'broker', port: 9_092 }],
-      topics: [{ name: TOPIC, topicId: TOPIC_ID, errorCode: 0, partitions, topicAuthorizedOperations }],
+      topics: [{ name: TOPIC, topicId: this.topicId, errorCode: 0, partitions, topicAuthorizedOperations }],
     };
   }
 
@@ -112,7 +113,10 @@ export class FakeCluster {
         { principal, host: '*', operation: AclOperations.WRITE, permissionType: AclPermissionTypes.DENY },
       ],
     }));
-    return { errorCode: 0, resources: this.hasOtherAcls ? [...resources, { resourceName: '*' }] : resources };
+    return {
+      errorCode: 0,
+      resources: this.hasOtherAcls ? [...resources, { resourceName: '*', acls: [] }] : resources,
+    };
   }
 
   #createAcls(acls: { principal: string }[]) {

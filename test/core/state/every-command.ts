@@ -484,6 +484,13 @@ export const everyCommand: { readonly [Type in Command['type']]: Extract<Command
       isLimited: true,
     },
   },
+  'topic.noteLeftCluster': {
+    type: 'topic.noteLeftCluster',
+    cluster: ofBilling.cluster,
+    name: topicName('paid'),
+    external: groupKey(ofBilling.cluster, groupName('events')),
+    outcome: 'released',
+  },
   'topic.noteBatchBytes': {
     type: 'topic.noteBatchBytes',
     cluster: ofBilling.cluster,

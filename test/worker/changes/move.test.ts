@@ -54,7 +54,7 @@ class FakeBroker {
     if (!this.isDown) this.isWritable = isWritable;
     return this.failsToClose && !isWritable
       ? refused('timedOut', 'One broker is silent.')
-      : this.#answer(null);
+      : this.#answer({});
   }
 
   async remainder(side: Side, upTo?: EndOffsets, delayedUpTo?: DelayLevelEnds) {

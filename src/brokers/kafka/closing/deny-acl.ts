@@ -2,14 +2,18 @@
  * Closes a topic with an ACL that denies `Write` to everybody. Producers get an error that they do not retry, and the
  * markers that end transactions need no right on the topic. ACLs do not apply to super users, who can still write.
  */
+
+import { KEPT_CLOSINGS_LEVEL } from '../../../core/state/tier/kafka-notes.ts';
+import type { AtPlace } from '../access.ts';
 import { type KafkaClient, KafkaError, orThrow, type Target } from '../client/kafka-client.ts';
+import type { Notes } from '../notes.ts';
 import { leadersOf, untilApplied } from './applied.ts';
 
 const EVERYBODY = 'User:*';
 /**
- * Kafka does not record who created an ACL. So the tier signs its denial with a second ACL for this nonexistent user,
- * and removes only a signed denial. The signature is stored in Kafka, so even a tier that was restored from an older
- * backup recognises it.
+ * Kafka does not record who created an ACL. So the tier notes its denial in its own state, and also signs it with a
+ * second ACL for this nonexistent user. Either is enough, because each can be lost: the note by a restore from an older
+ * backup, and the signature to a tool that deletes the ACLs of unknown users.
  */
 const SIGNATURE = 'User:closed-by-pollux';
 
@@ -19,6 +23,8 @@ type TopicAcls = {
   readonly isSigned: boolean;
   /** Whether any ACL covers the topic: by its name, a prefix or the wildcard. */
   readonly isCovered: boolean;
+  /** The topic names and prefixes of all ACLs that deny everybody's writes to the topic, also by the operation `All`. */
+  readonly deniedOn: readonly string[];
 };
 
 const denialOf = ({ library }: KafkaClient, topic: string, principal: string) => ({
@@ -57,7 +63,19 @@ async function aclsAt(client: KafkaClient, broker: Target, topic: string): Promi
         host === '*' && operation === AclOperations.WRITE && permissionType === AclPermissionTypes.DENY,
     )
     .map(({ principal }) => principal);
+  const deniedOn = answer.resources
+    .filter(({ acls }) =>
+      acls.some(
+        ({ principal, host, operation, permissionType }) =>
+          principal === EVERYBODY &&
+          host === '*' &&
+          permissionType === AclPermissionTypes.DENY &&
+          (operation === AclOperations.WRITE || operation === AclOperations.ALL),
+      ),
+    )
+    .map(({ resourceName }) => resourceName);
   return {
+    deniedOn,
     isDenied: denied.includes(EVERYBODY),
     isSigned: denied.includes(SIGNATURE),
     isCovered: answer.resources.length > 0,
@@ -93,8 +111,16 @@ async function leadersAgree(client: KafkaClient, topic: string, isDenied: boolea
   return found.every((acls) => orThrow<TopicAcls>(acls).isDenied === isDenied);
 }
 
-export async function denyWrites(client: KafkaClient, topic: string): Promise<void> {
-  if (!orThrow<TopicAcls>(await readAcls(client, topic)).isDenied) {
+/** Returns whether the denial was missing. */
+export async function denyWrites(
+  { client, place: { topic }, facts }: AtPlace,
+  notes: Notes,
+): Promise<boolean> {
+  const { isDenied, isSigned } = orThrow<TopicAcls>(await readAcls(client, topic));
+  const isOwn = isSigned || !isDenied;
+  if (isOwn && !facts.kafkaNote?.isDenied && facts.featureLevel >= KEPT_CLOSINGS_LEVEL)
+    await notes.write({ isDenied: true });
+  if (!isDenied) {
     const denials = [SIGNATURE, EVERYBODY].map((principal) => denialOf(client, topic, principal));
     const { results } = await client.askAny((broker) =>
       client.ask(broker, client.library.createAclsV3, denials),
@@ -102,6 +128,7 @@ export async function denyWrites(client: KafkaClient, topic: string): Promise<vo
     for (const result of results) client.check(result, 'Alter', 'the cluster');
   }
   await untilApplied(`the ACL that closes ${topic}`, () => leadersAgree(client, topic, true));
+  return !isDenied;
 }
 
 async function mayWrite(client: KafkaClient, topic: string): Promise<boolean> {
@@ -110,20 +137,35 @@ async function mayWrite(client: KafkaClient, topic: string): Promise<boolean> {
   return allows(orThrow(topics[0]).topicAuthorizedOperations, AclOperations.WRITE);
 }
 
-/** Removes the ACL with which the tier has denied writes. A denial that an administrator has created stays. */
-export async function removeDenial(client: KafkaClient, topic: string): Promise<void> {
-  const acls = await readAcls(client, topic);
-  if (acls instanceof KafkaError) {
-    // The nodes may have lost the right to read ACLs while the topic was closed. The denial applies to the nodes too,
-    // so if they may write to the topic, there is none to remove.
-    if (acls.id === 'SECURITY_DISABLED' || (await mayWrite(client, topic))) return;
-    throw acls;
-  }
-  if (!acls.isSigned) return;
+async function deleteDenial(client: KafkaClient, topic: string): Promise<void> {
   const denials = [EVERYBODY, SIGNATURE].map((principal) => denialOf(client, topic, principal));
   const { filterResults } = await client.askAny((broker) =>
     client.ask(broker, client.library.deleteAclsV3, denials),
   );
   for (const result of filterResults) client.check(result, 'Alter', 'the cluster');
   await untilApplied(`the removal of the ACL that closed ${topic}`, () => leadersAgree(client, topic, false));
+}
+
+/**
+ * Removes the ACL with which the tier has denied writes. A denial that an administrator has created stays. Returns the
+ * topic names and prefixes of such denials.
+ */
+export async function removeDenial(
+  { client, place: { topic }, facts }: AtPlace,
+  notes: Notes,
+): Promise<readonly string[]> {
+  const isNoted = facts.kafkaNote?.isDenied === true;
+  let acls = await readAcls(client, topic);
+  if (acls instanceof KafkaError) {
+    // The nodes may have lost the right to read ACLs while the topic was closed. The denial applies to the nodes too,
+    // so if they may write to the topic, there is none to remove.
+    if (acls.id !== 'SECURITY_DISABLED' && !(await mayWrite(client, topic))) throw acls;
+  } else if (acls.isSigned || (isNoted && acls.isDenied)) {
+    await deleteDenial(client, topic);
+    // Ask a leader, because another broker may not have applied the removal yet.
+    const [leader] = leadersOf(await client.partitionsOf(topic));
+    acls = await (leader === undefined ? readAcls(client, topic) : aclsAt(client, leader, topic));
+  }
+  if (isNoted) await notes.write({ isDenied: false });
+  return acls instanceof KafkaError ? [] : acls.deniedOn;
 }

@@ -101,12 +101,22 @@ export async function setLimit(at: AtPlace, limit: SizeLimit, notes: Notes): Pro
 
 /**
  * Restores the topic's former settings. They stay in the tier's note, because a lagging broker may still report the
- * size limit to another node, which then restores them again.
+ * size limit to another node, which then restores them again. Returns whether a message fits afterwards.
  */
-export async function removeLimit(at: AtPlace, notes: Notes): Promise<void> {
+export async function removeLimit(at: AtPlace, notes: Notes): Promise<boolean> {
+  const { client, place, facts } = at;
   const limit = await readLimit(at);
-  await change(at, limit.own, openSettings(at, limit));
-  if (at.facts.kafkaNote?.isLimited) await notes.write({ isLimited: false });
+  const open = openSettings(at, limit);
+  if (!isDeepStrictEqual(open, limit.own)) {
+    await change(at, limit.own, open);
+    await untilApplied(`the removal of the size limit that closed ${place.topic}`, async () => {
+      const leaders = leadersOf(await client.partitionsOf(place.topic));
+      const limits = await Promise.all(leaders.map((leader) => readLimit(at, leader)));
+      return limits.every(({ own }) => own.batchBytes === open.batchBytes);
+    });
+  }
+  if (facts.kafkaNote?.isLimited) await notes.write({ isLimited: false });
+  return open.batchBytes === null || Number(open.batchBytes) > Number(CLOSED.batchBytes);
 }
 
 /**

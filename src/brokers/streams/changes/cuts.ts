@@ -17,7 +17,7 @@ import {
   routeFenceKey,
   SEAL_SCRIPT,
 } from '../../../core/streams/queue-changes.ts';
-import { allOf, integerReply, type MasterSession, script } from '../master-session.ts';
+import { allOf, integerReply, type MasterSession, script, textReply } from '../master-session.ts';
 import { type ChangingTopic, type QueueSurvey, type Survey, streamKeysOn } from './survey.ts';
 
 /** The pollux installation's id and the Raft log index of the change for which a script runs. */
@@ -39,6 +39,19 @@ const run = (
     script(source, [routeFenceKey(topic.cluster, topic.name), ...keys], [tierId, String(index), ...values]),
     integerReply,
   );
+
+/** Whether the master's route fence refuses the routes from before this revision. */
+export async function isSealed(
+  session: MasterSession,
+  topic: Topic,
+  { tierId, index }: Revision,
+): Promise<Result<boolean>> {
+  const fence = await session.ask(
+    ['HMGET', routeFenceKey(topic.cluster, topic.name), 'tier', 'index'],
+    textReply.nullable().array(),
+  );
+  return fence.ok ? accepted(fence.value[0] === tierId && Number(fence.value[1]) >= index) : fence;
+}
 
 export async function confirm(session: MasterSession): Promise<Result<unknown>> {
   return (await session.isConfirmed())

@@ -15,13 +15,14 @@ import { delayedKey } from '../../../core/streams/delayed.ts';
 import { HIGHEST_ENTRY_ID } from '../../../core/streams/entry-ids.ts';
 import { ROUTE_TRUSTED_MS } from '../../../core/streams/queue-changes.ts';
 import { TRIM_SCRIPT } from '../../../core/streams/trimming.ts';
+import type { Closing, ClosingCheck, WritableOutcome } from '../../../core/topics/closings.ts';
 import type { Remainder, Side } from '../../../core/topics/sides.ts';
 import type { BrokerHost } from '../../host.ts';
 import { consumerGroupsOn } from '../catalog.ts';
 import { allOf, type MasterSession, script, textReply } from '../master-session.ts';
 import { openMaster } from '../sample.ts';
 import { placeholderTopic } from '../undeclared.ts';
-import { seal } from './cuts.ts';
+import { isSealed, seal } from './cuts.ts';
 import { createGroups } from './phases.ts';
 import type { Master, SessionOf } from './survey.ts';
 import { mastersOf, obstaclesOf, streamKeysOn, surveyOf } from './survey.ts';
@@ -110,22 +111,36 @@ export async function provision(host: BrokerHost, side: Side): Promise<Result<un
 }
 
 /**
- * Closes the topic by setting the route fence. Reopening needs no work, because the fence refuses only SDK producers
- * whose route is older than the closing.
+ * Sets the route fence on each master, and returns whether one lacked it. With `isRepeated`, a fence that is set is not
+ * written again, and the slaves' copies of it are not awaited.
  */
+const close = (host: BrokerHost, side: Side, isRepeated: boolean): Promise<Result<boolean>> =>
+  atMasters(host, side, async (masters, _, tierId) => {
+    const revision = { tierId, index: side.closedAtIndex };
+    const found = await allOf(masters.map(({ session }) => isSealed(session, topicOf(side), revision)));
+    if (!found.ok) return found;
+    const wasOpen = found.value.includes(false);
+    if (isRepeated && !wasOpen) return accepted(false);
+    const sealed = await allOf(
+      masters.map(({ session }) => seal(session, topicOf(side), revision, { isCut: false })),
+    );
+    return sealed.ok ? accepted(wasOpen) : sealed;
+  });
+
+/** Reopening needs no work, because the fence refuses only SDK producers whose route is older than the closing. */
 export async function setWritable(
   host: BrokerHost,
   side: Side,
   isWritable: boolean,
-): Promise<Result<unknown>> {
-  if (isWritable) return accepted(null);
-  return atMasters(host, side, (masters, _, tierId) =>
-    allOf(
-      masters.map(({ session }) =>
-        seal(session, topicOf(side), { tierId, index: side.closedAtIndex }, { isCut: false }),
-      ),
-    ),
-  );
+): Promise<Result<WritableOutcome>> {
+  if (isWritable) return accepted({});
+  const wasOpen = await close(host, side, false);
+  return wasOpen.ok ? accepted({ wasOpen: wasOpen.value }) : wasOpen;
+}
+
+export async function keepClosed(host: BrokerHost, { side }: Closing): Promise<Result<ClosingCheck>> {
+  const wasOpen = await close(host, side, true);
+  return wasOpen.ok ? accepted({ found: wasOpen.value ? 'open' : 'closed' }) : wasOpen;
 }
 
 export const remainder = (host: BrokerHost, side: Side): Promise<Result<Remainder>> =>

@@ -8,6 +8,8 @@ import { countSchema, groupKeySchema, type Replicated, textSchema } from '../sta
  * pollux 0.3.0 could not undo.
  */
 export const KAFKA_CLOSING_LEVEL = 9;
+/** From this feature level on, the tier stores which ACLs it has created, and which clusters a topic has left. */
+export const KEPT_CLOSINGS_LEVEL = 10;
 
 export const kafkaNoteSchema = z.strictObject({
   external: groupKeySchema,
@@ -28,6 +30,10 @@ export const kafkaNoteSchema = z.strictObject({
    * are restored.
    */
   isLimited: z.boolean().optional(),
+  /** Whether the ACL that denies writes is the tier's. It is true from just before the ACL is created until it is removed. */
+  isDenied: z.boolean().optional(),
+  /** Kafka's id of the topic that a move has closed. The tier does not keep a later topic of the same name closed. */
+  closedId: textSchema.optional(),
 });
 export type KafkaNote = Replicated<typeof kafkaNoteSchema>;
 

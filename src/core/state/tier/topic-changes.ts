@@ -30,6 +30,7 @@ import {
 } from '../state-parts.ts';
 import { checkExternal, externalsOf } from './external-clusters.ts';
 import { addChange } from './history.ts';
+import { afterEarlyAbort, afterMove } from './left-clusters.ts';
 import { checkQueues } from './topics.ts';
 
 /**
@@ -231,7 +232,7 @@ function abort(store: MutableMetadata, command: Replicated<typeof abortSchema>):
     store,
     change.phase === 'draining'
       ? withChange(topic, { ...change, abort: 'requested' })
-      : withoutChange(topic, change.from),
+      : withoutChange(afterEarlyAbort(topic, change), change.from),
   );
 }
 
@@ -282,7 +283,7 @@ function advance(store: MutableMetadata, command: Replicated<typeof advanceSchem
       );
     case 'finished':
       record(store, { ...command, by: 'pollux' }, `queues are now ${layoutText(change.to)}`);
-      return save(store, withoutChange(topic, change.to));
+      return save(store, withoutChange(afterMove(store, topic, change), change.to));
     default:
       return unreachable(command.to);
   }

@@ -29,7 +29,7 @@ import {
 } from '../state-parts.ts';
 import { checkExternal } from './external-clusters.ts';
 import { addChange } from './history.ts';
-import { KAFKA_CLOSING_LEVEL, kafkaNoteSchema } from './kafka-notes.ts';
+import { KAFKA_CLOSING_LEVEL, KEPT_CLOSINGS_LEVEL, kafkaNoteSchema } from './kafka-notes.ts';
 import { differencesText, labelsPatchSchema, patched, unlessEmpty } from './patches.ts';
 import { writeStopChange, writeStopShape } from './write-stops.ts';
 
@@ -230,7 +230,10 @@ function noteOnKafka(store: MutableMetadata, command: Replicated<typeof noteOnKa
 }
 
 export const TOPIC_COMMANDS = [
-  commandRule(noteOnKafkaSchema, noteOnKafka, 'nothing', { command: KAFKA_CLOSING_LEVEL }),
+  commandRule(noteOnKafkaSchema, noteOnKafka, 'nothing', {
+    command: KAFKA_CLOSING_LEVEL,
+    fields: { 'note.isDenied': KEPT_CLOSINGS_LEVEL, 'note.closedId': KEPT_CLOSINGS_LEVEL },
+  }),
   commandRule(stopWritesSchema, stopWrites, 'routes', { command: TOPICS_LEVEL }),
   commandRule(noteBatchBytesSchema, noteBatchBytes, 'nothing', { command: TOPICS_LEVEL }),
   commandRule(setReadersSchema, setReaders, 'routes', { command: GOVERNANCE_LEVEL }),
@@ -242,6 +245,9 @@ export const TOPIC_COMMANDS = [
       'topic.writeStop': TOPICS_LEVEL,
       'topic.batchBytes': TOPICS_LEVEL,
       'topic.kafkaNotes': KAFKA_CLOSING_LEVEL,
+      'topic.kafkaNotes.isDenied': KEPT_CLOSINGS_LEVEL,
+      'topic.kafkaNotes.closedId': KEPT_CLOSINGS_LEVEL,
+      'topic.leftClusters': KEPT_CLOSINGS_LEVEL,
     },
   }),
   commandRule(topicRemoveSchema, topicRemove, 'routes'),
