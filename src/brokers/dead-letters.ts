@@ -1,7 +1,7 @@
 /** The handling of dead letters that is the same on several kinds of broker. */
 import { counted } from '../core/primitives/figure-text.ts';
 import { groupBy } from '../core/primitives/lists.ts';
-import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
+import { accepted, type Refusal, type Result, refused } from '../core/primitives/refusal.ts';
 import { partsOfId } from '../core/topics/messages/dead-letters.ts';
 import type { Counted } from '../core/topics/messages/views.ts';
 import type { Subscription } from './port.ts';
@@ -47,3 +47,11 @@ export function settleByPlace(
     return settled.ok ? accepted({ count: idsAtPlace.length }) : settled;
   });
 }
+
+/** An id for `after`, with which a list of dead letters on Kafka or RocketMQ continues at this offset. */
+export const idBefore = (group: string, offset: number): string => `${group}:0-${Math.max(0, offset - 1)}`;
+
+export const longScanProblem = (group: string, after: string): Refusal => ({
+  code: 'limitReached',
+  message: `${group} has more dead letters than one request reads. Go on after ${after}.`,
+});

@@ -65,6 +65,7 @@ export type SetFacts = PlaceFacts &
     readonly declaredGroups: readonly string[];
     readonly traceMasters: readonly string[];
     readonly settled: readonly SettledLetters[];
+    readonly featureLevel: number;
   };
 
 export type ExternalFacts = PlaceFacts & {

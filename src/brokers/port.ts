@@ -131,6 +131,9 @@ export type Subscription = {
   readonly consumerGroup: string;
 };
 
+/** A subscription with unfinished resent messages. Without `isCertain`, they may belong to the group's other topics. */
+export type UnreadResend = Omit<Subscription, 'places'> & { readonly isCertain: boolean };
+
 /**
  * The operations on topics that every kind of broker implements. An instance serves one request or job, and no call
  * rejects. `look` is one step of a search; without a text it reads the newest messages. An operation that the kind
@@ -214,6 +217,11 @@ export type TopicBroker = Searcher & {
   deadLetters(of: Subscription, query: DeadLetterQuery): Promise<Result<DeadLetterPage>>;
   deadLetter(of: Subscription, id: string): Promise<Result<DeadLetter>>;
   settleDeadLetters(of: Subscription, action: SettleAction, ids: readonly string[]): Promise<Result<Counted>>;
+  /**
+   * Finds the subscriptions that have not finished what was resent before this time. Only a kind of broker whose backlogs
+   * leave resent messages out implements this.
+   */
+  unreadResends?(holder: Holder, beforeWallMs: number): Promise<Result<UnreadResend[]>>;
   /** Removes an abandoned consumer group from the topic's queues, and returns the number of those queues. */
   forget(of: Subscription): Promise<Result<{ readonly queues: number }>>;
   /**

@@ -26,6 +26,7 @@ import { Notifier } from './notifications/notifier.ts';
 import { StandbyNotifier } from './notifications/standby.ts';
 import { Provisioning } from './provisioning.ts';
 import { Reporter } from './report/reporter.ts';
+import { ResendWatch } from './resend-watch.ts';
 import { SampleChecks } from './sampling/checks.ts';
 import { Readings } from './sampling/readings.ts';
 import { RulePusher } from './services/rule-pusher.ts';
@@ -105,6 +106,7 @@ export class Scheduler {
       this.setMoveSteps,
       provisioning,
       closings,
+      new ResendWatch(ports),
       readings,
       new SampleChecks(ports, readings),
       flows,

@@ -15,10 +15,11 @@ import type { SearchPace } from '../search-pace.ts';
 import { type At, type AtPlace, type Cluster, openCluster, refuseFailure } from './access.ts';
 import { ClientPool, type Lease } from './client-pool.ts';
 import { closeTopic, keepClosed, planClosing, reopenTopic } from './closing/closing.ts';
-import { groupsWithUnreadCopies, warningsOfLetters } from './dead-letters/leaving.ts';
+import { warningsOfLetters } from './dead-letters/leaving.ts';
 import { getLetter, listLetters } from './dead-letters/read.ts';
 import { resendMessage } from './dead-letters/resend.ts';
 import { settleLetters } from './dead-letters/settle.ts';
+import { groupsWithUnreadCopies, unreadResends } from './dead-letters/unread-copies.ts';
 import { consumerDetails, topicDetails } from './details.ts';
 import { FirstMessages } from './first-messages.ts';
 import { warningsOfUnseenGroups } from './groups.ts';
@@ -142,6 +143,7 @@ export function openKafka(
   { pool, firstMessages }: KafkaCaches,
 ): TopicBroker {
   const { inCluster, close } = clustersOfRequest(brokers, pool);
+  const mayReadMessages = brokers.mayReadMessages(brokers.self);
   const ofHolder = async <Value>(
     holder: Holder,
     work: (cluster: Cluster, topics: readonly Topic[]) => Promise<Value>,
@@ -174,9 +176,7 @@ export function openKafka(
     provision: (side) => ofSide(side, (here) => provision(here, side, notesOf(node, here.place), node)),
     planClosing: (side, purpose) =>
       ofSide(side, (here) =>
-        purpose === 'move'
-          ? planMove(here, brokers.mayReadMessages(brokers.self))
-          : planClosing(here, purpose),
+        purpose === 'move' ? planMove(here, mayReadMessages) : planClosing(here, purpose),
       ),
     setWritable: (side, isWritable) =>
       ofSide(side, (here) => {
@@ -186,9 +186,7 @@ export function openKafka(
     keepClosed: (closing) =>
       ofSide(closing.side, (here) => keepClosed(here, closing, notesOf(node, here.place))),
     remainder: (side, upTo) =>
-      ofSide(side, (here) =>
-        remainder(here, side, upTo, brokers.mayReadMessages(brokers.self) ? firstMessages : null),
-      ),
+      ofSide(side, (here) => remainder(here, side, upTo, mayReadMessages ? firstMessages : null)),
     oldestLeft: (place) => at(place, oldestLeft),
     look: (place, asked) => at(place, (here) => look(here, pace, asked)),
     send: ([place], batch) => at(place, (here) => send(here, batch)),
@@ -198,6 +196,10 @@ export function openKafka(
     deadLetters: (of, query) => listLetters(at, of, query),
     deadLetter: (of, id) => getLetter(at, of, id),
     settleDeadLetters: (of, action, ids) => settleLetters(at, { node, of, action, ids }),
+    unreadResends: (holder, beforeWallMs) =>
+      ofHolder(holder, ({ client }, topics) =>
+        unreadResends(client, topics, { beforeWallMs, mayReadMessages }),
+      ),
     cancel: async () => refuseOperation('kafka', 'manageDelayed'),
     forget: async () => refuseOperation('kafka', 'forget'),
     topicDetails: (place) => at(place, (here) => topicDetails(here).then(accepted)),

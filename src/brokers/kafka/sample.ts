@@ -2,6 +2,7 @@
 
 import pLimit from 'p-limit';
 import { groupBy, sum } from '../../core/primitives/lists.ts';
+import { settledOnKafka } from '../../core/state/tier/external-clusters.ts';
 import { backlogOf } from '../../core/topics/offsets.ts';
 import type { SampledTopic, StreamPosition } from '../../core/topics/samples.ts';
 import { EXTERNAL_LIMITS } from '../port.ts';
@@ -10,7 +11,7 @@ import { type KafkaClient, orThrow } from './client/kafka-client.ts';
 import { causeOf } from './client/library.ts';
 import { listOffsets } from './client/partitions.ts';
 import { deadLetterTopic, SDK_CLIENT_ID } from './client/records.ts';
-import { countUnsettled, settledOffsets } from './dead-letters/letter-log.ts';
+import { countUnsettled } from './dead-letters/letter-log.ts';
 import type { FirstMessage, FirstMessages } from './first-messages.ts';
 import { type Group, surveyGroups, topicsOf } from './groups.ts';
 import { logOf } from './topic-log.ts';
@@ -120,7 +121,7 @@ export async function sampleTopics(
   const deadLettersOf = (group: string): number => {
     const { topicId } = orThrow(partitionsOf(deadLetterTopic(group))[0]);
     const { oldest, written } = orThrow(extentsOf(deadLetterTopic(group))[0]);
-    return countUnsettled(settledOffsets(external, group, topicId), oldest, written);
+    return countUnsettled(settledOnKafka(external, group, topicId), oldest, written);
   };
   const sample = async (wanted: Wanted): Promise<SampledTopic> => {
     const { topic, readers } = wanted;

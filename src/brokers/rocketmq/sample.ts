@@ -3,12 +3,12 @@
 import { isLostMember } from '../../core/alerts/idc-losses.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
 import { groupName, type SiteName } from '../../core/primitives/identifiers.ts';
+import { countFrom } from '../../core/primitives/offset-sets.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import { pushTo } from '../../core/routing/allocate.ts';
 import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
 import type { Holder } from '../../core/state/topic-view.ts';
 import { GOVERNANCE_LIMITS } from '../../core/topics/limits.ts';
-import { countFrom } from '../../core/topics/messages/offset-ranges.ts';
 import { reportGuard, withStability } from '../../core/topics/report-safety.ts';
 import type {
   Aged,
@@ -212,7 +212,7 @@ class SetSampler {
     // offsets.
     const settled =
       extent === undefined || this.#ports.countsOnly
-        ? accepted(record.ranges)
+        ? accepted(record)
         : await settledOffsets(this.#broker, record, extent);
     return settled.ok
       ? accepted(Math.max(0, all.value - countFrom(settled.value, extent?.minOffset ?? 0)))

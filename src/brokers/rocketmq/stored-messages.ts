@@ -3,10 +3,10 @@ import { constants, inflateSync } from 'node:zlib';
 import { validate as isUuid } from 'uuid';
 import { DECOMPRESSION_LIMITS } from '../../core/primitives/decompression-limits.ts';
 import { SEARCH_LIMITS } from '../../core/primitives/message-life.ts';
+import { countFrom, endOf, NO_OFFSETS, type OffsetSet } from '../../core/primitives/offset-sets.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import type { SettledLetters } from '../../core/state/rocketmq/broker-set-state.ts';
 import { DEAD_LETTER_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
-import { countFrom, type Ranges } from '../../core/topics/messages/offset-ranges.ts';
 import type { AdminConnection } from '../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST, RESPONSE } from '../../rocketmq/wire/codes.ts';
 import { queueEntriesSchema } from '../../rocketmq/wire/messages/admin.ts';
@@ -126,17 +126,17 @@ export async function settledOffsets(
   broker: AdminConnection,
   settled: SettledLetters | undefined,
   { minOffset, maxOffset }: { readonly minOffset: number; readonly maxOffset: number },
-): Promise<Result<Ranges>> {
-  const end = settled?.ranges.at(-1)?.[1] ?? 0;
-  if (settled === undefined || end <= minOffset || end > maxOffset) return accepted([]);
+): Promise<Result<OffsetSet>> {
+  const end = endOf(settled ?? NO_OFFSETS);
+  if (settled === undefined || end <= minOffset || end > maxOffset) return accepted(NO_OFFSETS);
   const last = await readQueue(broker, DEAD_LETTER_PREFIX + settled.consumerGroup, 0, end - 1, 1);
   return last.ok
-    ? accepted(last.value[0]?.storedWallMs === settled.lastStoredWallMs ? settled.ranges : [])
+    ? accepted(last.value[0]?.storedWallMs === settled.lastStoredWallMs ? settled : NO_OFFSETS)
     : last;
 }
 
 /** Counts the letters of a dead-letter queue, without those that were resent or dropped. */
 export const openLetters = (
   { minOffset, maxOffset }: { readonly minOffset: number; readonly maxOffset: number },
-  settled: Ranges,
+  settled: OffsetSet,
 ): number => Math.max(0, maxOffset - minOffset - countFrom(settled, minOffset));

@@ -145,12 +145,13 @@ async function settleAll(
 ): Promise<Outcome> {
   let count = 0;
   let left = Infinity;
+  let after: string | undefined;
   const stopped = (failure: AdminFailure): Outcome => ({
     ...failureOutcome(failure),
     ...(count === 0 ? {} : { shown: `${settledText(action, count)} before this:` }),
   });
   for (;;) {
-    const query = { cluster, limit: String(Math.min(left, DEAD_LETTERS_PER_REQUEST)) };
+    const query = { cluster, after, limit: String(Math.min(left, DEAD_LETTERS_PER_REQUEST)) };
     const page = await client.call('deadLetterList', { parameters, query });
     if (!page.ok) return stopped(page.failure);
     const { deadLetters: found, total, next, problems } = page.value;
@@ -163,7 +164,11 @@ async function settleAll(
     left = Math.min(left, total) - found.length;
     // On RocketMQ and Kafka, `total` includes the letters of the group's other topics.
     const wasLastPage = next === null && problems.length === 0;
-    if (left <= 0 || found.length === 0 || wasLastPage)
+    // Go on after this page, so that the letters of other topics are not read again. But do not pass a broker that failed.
+    const isAdvancing =
+      next !== null && next !== after && problems.every(({ code }) => code === 'limitReached');
+    if (isAdvancing) after = next;
+    if (left <= 0 || (found.length === 0 && !isAdvancing) || wasLastPage)
       return doneAsFarAsRead({ count, problems }, settledText(action, count));
   }
 }

@@ -529,6 +529,16 @@ export const ALERTS = {
     page: 'guides/kafka.md#how-a-topic-is-closed',
     recheckMs: SAMPLING_MS,
   },
+  resendsUnread: {
+    severity: 'warning',
+    subjects: ['consumerGroup'],
+    meaning:
+      'A consumer group on Kafka has not finished the messages that were resent to it, which will expire',
+    remedy:
+      'Start a member that uses the SDK or the gateway, or resume the group if it is paused. Stock consumers do not read resent messages.',
+    page: 'guides/find-messages.md#on-kafka-1',
+    recheckMs: SAMPLING_MS,
+  },
   brokerGroupNotSampled: {
     severity: 'warning',
     subjects: ['group'],

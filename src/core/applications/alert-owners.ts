@@ -21,6 +21,7 @@ const ALSO_FOR_OWNERS: ReadonlySet<string> = new Set<AlertName>([
   'retentionNearLimit',
   'retentionHeld',
   'queueStalled',
+  'resendsUnread',
   'subscriptionsDiffer',
 ]);
 

@@ -248,8 +248,9 @@ export const LIMITS = {
   tokensWithoutRoles: 256,
   /** Applications or broker groups in the scope of one token. */
   namesPerScope: 64,
-  /** Separate runs of resent or dropped letters in one dead-letter queue of RocketMQ. */
+  /** Separate runs of resent or dropped letters in one dead-letter queue, and bitmaps for those beyond. */
   settledLetterRanges: 256,
+  settledLetterBitmaps: 128,
   /** Minimum length of the secrets of a new tier, and of new operator tokens. */
   shortestSecretCharacters: 32,
   tokenCharacters: 512,

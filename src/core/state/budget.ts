@@ -123,6 +123,8 @@ const ADDING: ReadonlySet<CommandType> = new Set([
   'rocketmqTopic.set',
   'rocketmqQueueChange.begin',
   'rocketmqTopic.noteOrdered',
+  'rocketmqTopic.addSettled',
+  'externalCluster.addSettled',
   'registration.set',
   'registration.putTopics',
   'brokerSet.applyId',

@@ -151,6 +151,7 @@ function setFactsOf(state: MetadataState, place: TopicPlace): Result<SetFacts> {
     declaredGroups: groups.map(({ name }) => name),
     traceMasters: traceSets.flatMap((one) => (one.cluster === cluster && one.addresses.get(0)) || []),
     settled: [...state.settledLetters.values()].filter((letters) => letters.set === set),
+    featureLevel: state.featureLevel,
   });
 }
 

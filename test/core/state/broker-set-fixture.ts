@@ -247,6 +247,15 @@ export const everyBrokerSetCommand: {
     settled: { set: BROKER_A, consumerGroup: 'billing', ranges: [[0, 2]], lastStoredWallMs: 1 },
     former: null,
   },
+  'rocketmqTopic.addSettled': {
+    type: 'rocketmqTopic.addSettled',
+    set: BROKER_A,
+    consumerGroup: 'billing',
+    offsets: [2, 4],
+    oldest: 0,
+    lastStoredWallMs: 2,
+    voidWallMs: null,
+  },
   'rocketmqTopic.noteOrdered': {
     type: 'rocketmqTopic.noteOrdered',
     set: BROKER_A,

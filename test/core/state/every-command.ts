@@ -474,6 +474,14 @@ export const everyCommand: { readonly [Type in Command['type']]: Extract<Command
     settled: { consumerGroup: 'billing', topicId: 'id-of-letters', ranges: [[0, 3]] },
     former: [[0, 1]],
   },
+  'externalCluster.addSettled': {
+    type: 'externalCluster.addSettled',
+    key: groupKey(ofBilling.cluster, groupName('events')),
+    consumerGroup: 'billing',
+    topicId: 'id-of-letters',
+    offsets: [3, 5],
+    oldest: 0,
+  },
   'topic.noteOnKafka': {
     type: 'topic.noteOnKafka',
     cluster: ofBilling.cluster,

@@ -14,7 +14,7 @@ import { APPLY_TIMED_OUT, NO_RESENT_READER_YET } from '../conditions.ts';
 import type { Check } from '../governance/results.ts';
 import { CLUSTER } from '../rocketmq/ground.ts';
 import { checked, type Ground, PLACES } from './ground.ts';
-import { type Stock, stockClientsOf } from './stock.ts';
+import { repeated, type Stock, stockClientsOf } from './stock.ts';
 
 /**
  * Limits the concurrent applies. Each has to get the masters' answers before a deadline, which a dozen at once can miss
@@ -209,6 +209,25 @@ async function stopsWrites(subject: Subject): Promise<void> {
   if (limit) assert.equal(await limit(), '5000000');
 }
 
+async function findsReopening({
+  stock,
+  topic,
+  run,
+  declare,
+  backlogIs,
+  ownerHears,
+  alert,
+}: Subject): Promise<void> {
+  await declare();
+  await backlogIs(0);
+  await run(`topic stop-writes ${topic} --for 10m`);
+  // Reopen the topic periodically, as a tool that manages the brokers does. The leader's first check only closes it.
+  const stopReopening = repeated(() => stock.reopen(topic), 5_000);
+  await ownerHears('topicNotClosed', /reopened at .* closed it again/).finally(stopReopening);
+  await run(`topic resume-writes ${topic}`);
+  await eventually('the alert ends with the stop', async () => (await alert('topicNotClosed')) === undefined);
+}
+
 async function sendsAndTails(subject: Subject): Promise<void> {
   const { ground, stock, topic, run, backlogIs } = subject;
   const tail = async (body: object) =>
@@ -387,6 +406,7 @@ export const PORT_CASES: Readonly<
 > = {
   read: ['provision, sample, members, search, resend, rewind and skip', readsAndRepositions],
   stop: ["a topic's writes are stopped as far as the command says, and resumed", stopsWrites],
+  undone: ['a stop that somebody undoes at the brokers reaches the owner', findsReopening],
   typed: ['a typed message reaches stock consumers, and a tail shows theirs', sendsAndTails],
   bytes: ['bytes stay bytes through a dead letter and its resend', keepsBytes],
   beyond: ['an offset beyond the end reaches the owner', findsOvershoot],

@@ -5,6 +5,7 @@ import { must } from '../../../src/core/primitives/assert.ts';
 import { eventually } from '../../support/eventually.ts';
 import { CLUSTER } from '../rocketmq/ground.ts';
 import { type Ground, type Kind, PLACES } from './ground.ts';
+import { deleteDenials } from './kafka/other-programs.ts';
 import { awaitMaintenance } from './maintenance-watch.ts';
 
 /** The stock clients and tools of one kind of broker. Their consumer group always has the name of its topic. */
@@ -27,6 +28,8 @@ export type Stock = {
    * are not numbers.
    */
   readonly overshoot: ((topic: string) => Promise<unknown>) | null;
+  /** Undoes a stop of the topic's writes at the brokers. */
+  reopen(topic: string): Promise<unknown>;
   /** Gives the topic three queues. */
   addQueues(topic: string): Promise<unknown>;
   /** Makes a topic of three queues that pollux does not know. */
@@ -38,7 +41,7 @@ export type Stock = {
 };
 
 /** Repeats `step` until the returned function is called. */
-function repeated(step: () => Promise<unknown>, pauseMs: number): () => Promise<void> {
+export function repeated(step: () => Promise<unknown>, pauseMs: number): () => Promise<void> {
   let isOver = false;
   const running = (async () => {
     while (!isOver) await step().then(() => sleep(pauseMs));
@@ -90,6 +93,7 @@ function streams(ground: Pick<Ground, 'redis'>): Stock {
       await redis.del(keyOf(topic));
     },
     overshoot: null,
+    reopen: (topic) => redis.del(`pollux:default:{${topic}}:fence`),
     addQueues: (topic) => add(keyOf(topic, 2), '0', 'stock 0'),
     create: (topic) => add(keyOf(topic, 2), '0', 'stock 0'),
     async blind(topic) {
@@ -143,6 +147,7 @@ function rocketmq({ rocketmq: ground }: Pick<Ground, 'rocketmq'>): Stock {
       await mqadmin(`resetOffsetByTime -g ${topic} -t ${topic} -s now -b ${far.address} -q 0 -o 4`);
     },
     addQueues,
+    reopen: (topic) => mqadmin(`updateTopic -b ${far.address} -t ${topic} -r 1 -w 1 -p 6`),
     async create(topic) {
       await addQueues(topic);
       await eventually(
@@ -158,7 +163,8 @@ function rocketmq({ rocketmq: ground }: Pick<Ground, 'rocketmq'>): Stock {
   };
 }
 
-function kafka({ kafka: { java } }: Pick<Ground, 'kafka'>): Stock {
+function kafka(ground: Pick<Ground, 'kafka'>): Stock {
+  const { java } = ground.kafka;
   return {
     kind: 'kafka',
     cluster: 'default',
@@ -177,6 +183,7 @@ function kafka({ kafka: { java } }: Pick<Ground, 'kafka'>): Stock {
     },
     wipe: (topic) => java('delete', topic),
     overshoot: (topic) => java('commit', topic, 100),
+    reopen: (topic) => deleteDenials(ground.kafka, topic),
     addQueues: (topic) => java('grow', topic, 3),
     async create(topic) {
       await java('create', topic, 3, 3);

@@ -37,7 +37,7 @@ const CASES_AT_ONCE = 12;
  * In these cases, one command has to log in at several Kafka brokers within its timeout. So they run after the others.
  */
 const needsCalm = (name: string, kind: Kind): boolean =>
-  kind === 'kafka' && (name === 'stop' || name === 'anew');
+  kind === 'kafka' && ['stop', 'undone', 'anew'].includes(name);
 
 const sharedGround = () =>
   sharedSetUp(async () => startGround(await fetchedJars(), ENVIRONMENT.INTEROP_KEEP, progress));

@@ -2,9 +2,10 @@
  * Reads a consumer group's dead-letter topic, which holds the dead letters of all topics that the group reads. A dead
  * letter's id is `CLUSTER:TIME-OFFSET`.
  */
+
+import { countFrom, nextOutside, type OffsetSet } from '../../../core/primitives/offset-sets.ts';
 import { type Result, refused } from '../../../core/primitives/refusal.ts';
-import type { ExternalCluster } from '../../../core/state/state.ts';
-import { countFrom, nextOutside, type Ranges } from '../../../core/topics/messages/offset-ranges.ts';
+import { settledOnKafka } from '../../../core/state/tier/external-clusters.ts';
 import { EXTERNAL_LIMITS } from '../../port.ts';
 import type { AtPlace } from '../access.ts';
 import { orThrow } from '../client/kafka-client.ts';
@@ -20,12 +21,7 @@ export type StoredLetter = Letter & {
 
 export const offsetOf = (id: string): number => Number(id.slice(id.lastIndexOf('-') + 1));
 
-/** The offsets of the dead letters that were resent or dropped. `topicId` is Kafka's id of the dead-letter topic. */
-export const settledOffsets = (external: ExternalCluster, consumerGroup: string, topicId: string): Ranges =>
-  external.settledLetters?.find((one) => one.consumerGroup === consumerGroup && one.topicId === topicId)
-    ?.ranges ?? [];
-
-export const countUnsettled = (settled: Ranges, oldest: number, end: number): number =>
+export const countUnsettled = (settled: OffsetSet, oldest: number, end: number): number =>
   end - oldest - (countFrom(settled, oldest) - countFrom(settled, end));
 
 export const refuseUndeclared = (consumerGroup: string, topic: string): Result<never> =>
@@ -37,7 +33,7 @@ export async function openLetterLog({ client, external, place }: AtPlace, consum
   const [oldest = 0] = await log.offsetsAt('earliest');
   const [end = 0] = await log.offsetsAt('now');
   const { topicId } = partition;
-  const settled = settledOffsets(external, consumerGroup, topicId);
+  const settled = settledOnKafka(external, consumerGroup, topicId);
   const lettersOf = (record: StoredRecord): StoredLetter[] => {
     const letter = decodeLetter(record, place.topic);
     const { offset, wallMs: deadWallMs } = record;

@@ -2,15 +2,15 @@
 
 import { byText } from '../../../core/primitives/lists.ts';
 import { SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
-import { accepted, type Refusal, type Result, refused } from '../../../core/primitives/refusal.ts';
+import { nextOutside } from '../../../core/primitives/offset-sets.ts';
+import { accepted, type Refusal, type Result } from '../../../core/primitives/refusal.ts';
 import {
   type DeadLetter,
   type DeadLetterPage,
   type DeadLetterQuery,
   partsOfId,
 } from '../../../core/topics/messages/dead-letters.ts';
-import { nextOutside } from '../../../core/topics/messages/offset-ranges.ts';
-import { refuseUnknownLetter } from '../../dead-letters.ts';
+import { idBefore, longScanProblem, refuseUnknownLetter } from '../../dead-letters.ts';
 import { EXTERNAL_LIMITS, type Subscription } from '../../port.ts';
 import type { At, AtPlace } from '../access.ts';
 import { partsOf } from '../client/records.ts';
@@ -75,27 +75,26 @@ export async function listLetters(
   const problems: Refusal[] = [];
   const afterGroup = after === undefined ? '' : partsOfId(after).group;
   let total = 0;
+  let stoppedAfter: string | null = null;
   for (const place of of.places.toSorted(byText(({ group }) => group))) {
     const read = await at(place, async (here) => {
       if (!here.facts.declaredGroups.includes(of.consumerGroup))
         return refuseUndeclared(of.consumerGroup, of.topic);
       const found = await readLetters(here, of.consumerGroup, {
         from: place.group === afterGroup ? offsetOf(after ?? '') + 1 : 0,
-        count: place.group < afterGroup ? 0 : limit + 1 - letters.length,
+        count: place.group < afterGroup || stoppedAfter !== null ? 0 : limit + 1 - letters.length,
       });
       letters.push(...found.letters);
       total += found.total;
-      return found.stoppedAt === null
-        ? accepted(null)
-        : refused(
-            'limitReached',
-            `${place.group} has more dead letters than one request reads. Go on after ${place.group}:0-${Math.max(0, found.stoppedAt - 1)}.`,
-          );
+      if (found.stoppedAt === null) return accepted(null);
+      stoppedAfter = idBefore(place.group, found.stoppedAt);
+      problems.push(longScanProblem(place.group, stoppedAfter));
+      return accepted(null);
     });
     if (!read.ok && read.refusal.code === 'unknownConsumerGroup') return read;
     if (!read.ok) problems.push(read.refusal);
   }
-  const next = letters.length > limit ? (letters[limit - 1]?.id ?? null) : null;
+  const next = letters.length > limit ? (letters[limit - 1]?.id ?? null) : stoppedAfter;
   return accepted({ deadLetters: letters.slice(0, limit), total, next, problems });
 }
 

@@ -1,9 +1,10 @@
 /** Resends or drops dead letters. It sends first and records afterwards, so a failure may repeat a message but loses none. */
-import { LIMITS } from '../../../core/primitives/limits.ts';
+
 import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
+import type { Command } from '../../../core/state/command.ts';
+import { SETTLED_OFFSETS_LEVEL, withSettled } from '../../../core/state/settled-offsets.ts';
 import { KAFKA_SETTLING_LEVEL } from '../../../core/state/tier/kafka-notes.ts';
 import type { SettleAction } from '../../../core/topics/messages/dead-letters.ts';
-import { withOffsets } from '../../../core/topics/messages/offset-ranges.ts';
 import type { Counted } from '../../../core/topics/messages/views.ts';
 import { refuseUnknownLetter, settleByPlace } from '../../dead-letters.ts';
 import type { HostNode } from '../../host.ts';
@@ -43,16 +44,29 @@ async function messageOf({ of, action, here, log }: Settling, id: string): Promi
       );
 }
 
-const rangesWith = ({ settled, oldest }: LetterLog, ids: readonly string[]) =>
-  withOffsets(settled, ids.map(offsetOf), oldest);
+/** The command that records these letters as settled, or the refusal that it would get for lack of room. */
+function commandFor({ of: { consumerGroup }, here, log }: Settling, ids: readonly string[]): Result<Command> {
+  const { topicId, oldest, settled } = log;
+  const { key } = here.external;
+  const added = { offsets: ids.map(offsetOf), oldest };
+  const united = withSettled(settled, added, here.facts.featureLevel);
+  if (!united.ok) return united;
+  return accepted(
+    here.facts.featureLevel >= SETTLED_OFFSETS_LEVEL
+      ? { type: 'externalCluster.addSettled', key, consumerGroup, topicId, ...added }
+      : {
+          type: 'externalCluster.noteSettled',
+          key,
+          settled: { consumerGroup, topicId, ranges: united.value.ranges },
+          former: settled.ranges,
+        },
+  );
+}
 
-const noteSettled = ({ node, of, here, log }: Settling, ids: readonly string[]): Promise<Result<unknown>> =>
-  node.propose({
-    type: 'externalCluster.noteSettled',
-    key: here.external.key,
-    settled: { consumerGroup: of.consumerGroup, topicId: log.topicId, ranges: rangesWith(log, ids) },
-    former: log.settled,
-  });
+async function noteSettled(settling: Settling, ids: readonly string[]): Promise<Result<unknown>> {
+  const command = commandFor(settling, ids);
+  return command.ok ? settling.node.propose(command.value) : command;
+}
 
 /**
  * Reads the dead letters a second time, batch by batch. They are not kept from the first reading, because the letters
@@ -77,7 +91,7 @@ async function* batchesOf(settling: Settling): AsyncGenerator<Original[]> {
 }
 
 async function resend(settling: Settling): Promise<Result<unknown>> {
-  const { of, here, ids, log } = settling;
+  const { of, here, ids } = settling;
   const resendable = await checkResendable(here, of.consumerGroup);
   if (!resendable.ok) return resendable;
   let count = 0;
@@ -87,9 +101,7 @@ async function resend(settling: Settling): Promise<Result<unknown>> {
       count += batch.length;
     }
   } catch (error) {
-    const sent = ids.slice(0, count);
-    if (count > 0 && rangesWith(log, sent).length <= LIMITS.settledLetterRanges)
-      await noteSettled(settling, sent);
+    if (count > 0) await noteSettled(settling, ids.slice(0, count));
     return refuseFailedWrite(error, count);
   }
   const noted = await noteSettled(settling, ids);
@@ -119,11 +131,8 @@ async function settleAt(here: AtPlace, order: Order): Promise<Result<unknown>> {
     const found = await messageOf(settling, id);
     if (!found.ok) return found;
   }
-  if (rangesWith(settling.log, ids).length > LIMITS.settledLetterRanges)
-    return refused(
-      'limitReached',
-      `The tier remembers ${LIMITS.settledLetterRanges} separate runs of resent or dropped letters. Begin with the oldest, also in the other topics of ${consumerGroup}.`,
-    );
+  const command = commandFor(settling, ids);
+  if (!command.ok) return command;
   return order.action === 'resend' ? resend(settling) : noteSettled(settling, ids);
 }
 

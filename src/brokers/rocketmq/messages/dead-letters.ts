@@ -4,12 +4,14 @@
  */
 
 import { groupName } from '../../../core/primitives/identifiers.ts';
-import { LIMITS } from '../../../core/primitives/limits.ts';
 import { byText } from '../../../core/primitives/lists.ts';
 import { SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
+import { endOf, nextOutside, type OffsetSet } from '../../../core/primitives/offset-sets.ts';
 import { accepted, type Refusal, type Result, refused } from '../../../core/primitives/refusal.ts';
+import type { Command } from '../../../core/state/command.ts';
 import type { SettledLetters } from '../../../core/state/rocketmq/broker-set-state.ts';
 import { DEAD_LETTER_PREFIX, popRetryTopics } from '../../../core/state/rocketmq/topic-queries.ts';
+import { SETTLED_OFFSETS_LEVEL, withSettled } from '../../../core/state/settled-offsets.ts';
 import type { TopicPlace } from '../../../core/state/topic-view.ts';
 import type {
   DeadLetter,
@@ -18,9 +20,8 @@ import type {
   SettleAction,
 } from '../../../core/topics/messages/dead-letters.ts';
 import { partsOfId } from '../../../core/topics/messages/dead-letters.ts';
-import { nextOutside, type Ranges, withOffsets } from '../../../core/topics/messages/offset-ranges.ts';
 import type { StoredMessage } from '../../../rocketmq/wire/messages/stored.ts';
-import { refuseUnknownLetter, settleByPlace } from '../../dead-letters.ts';
+import { idBefore, longScanProblem, refuseUnknownLetter, settleByPlace } from '../../dead-letters.ts';
 import type { BrokerHost } from '../../host.ts';
 import type { Subscription } from '../../port.ts';
 import { readExtents } from '../requests.ts';
@@ -46,7 +47,7 @@ type Queue = AtSet & {
   readonly minOffset: number;
   readonly maxOffset: number;
   readonly record: SettledLetters | undefined;
-  readonly settled: Ranges;
+  readonly settled: OffsetSet;
 };
 
 const offsetOf = (id: string): number => Number(id.slice(id.lastIndexOf('-') + 1));
@@ -65,6 +66,37 @@ function letterOf(set: string, message: StoredMessage, isWhole = false): DeadLet
     bodyBytes: bodyOf(message, true).length,
     bodyBase64: bodyOf(message, isWhole).toString('base64'),
   };
+}
+
+/** The command that records these letters as settled, or the refusal that it would get for lack of room. */
+function commandFor(
+  { place, facts, record, settled, minOffset }: Queue,
+  consumerGroup: string,
+  letters: readonly StoredMessage[],
+): Result<Command> {
+  const added = { offsets: letters.map(({ queueOffset }) => queueOffset), oldest: minOffset };
+  const united = withSettled(settled, added, facts.featureLevel);
+  if (!united.ok) return united;
+  const named = { set: groupName(place.group), consumerGroup };
+  const storedWallMsAt = (offset: number): number =>
+    letters.find(({ queueOffset }) => queueOffset === offset)?.storedWallMs ?? record?.lastStoredWallMs ?? 0;
+  if (facts.featureLevel < SETTLED_OFFSETS_LEVEL)
+    return accepted({
+      type: 'rocketmqTopic.noteSettled',
+      settled: {
+        ...named,
+        ranges: united.value.ranges,
+        lastStoredWallMs: storedWallMsAt(endOf(united.value) - 1),
+      },
+      former: record?.ranges ?? null,
+    });
+  return accepted({
+    type: 'rocketmqTopic.addSettled',
+    ...named,
+    ...added,
+    lastStoredWallMs: storedWallMsAt(Math.max(...added.offsets)),
+    voidWallMs: record === undefined || settled === record ? null : record.lastStoredWallMs,
+  });
 }
 
 export class RocketmqLetters {
@@ -87,16 +119,21 @@ export class RocketmqLetters {
     const problems: Refusal[] = [];
     const afterSet = after === undefined ? '' : partsOfId(after).group;
     let total = 0;
+    let stoppedAfter: string | null = null;
     for (const place of this.#of.places.toSorted(byText(({ group }) => group))) {
       const set = place.group;
-      const read = await this.#atQueue(place, (queue) => {
+      const read: Result<number | null> = await this.#atQueue(place, (queue) => {
         total += openLetters(queue, queue.settled);
         const from = set < afterSet ? queue.maxOffset : set === afterSet ? offsetOf(after ?? '') + 1 : 0;
-        return this.#read(queue, from, limit + 1, letters);
+        return this.#read(queue, from, stoppedAfter === null ? limit + 1 : 0, letters);
       });
       if (!read.ok) problems.push(read.refusal);
+      else if (read.value !== null) {
+        stoppedAfter = idBefore(set, read.value);
+        problems.push(longScanProblem(set, stoppedAfter));
+      }
     }
-    const next = letters.length > limit ? (letters[limit - 1]?.id ?? null) : null;
+    const next = letters.length > limit ? (letters[limit - 1]?.id ?? null) : stoppedAfter;
     return accepted({ deadLetters: letters.slice(0, limit), total, next, problems });
   }
 
@@ -122,12 +159,8 @@ export class RocketmqLetters {
       if (!found.ok) return found;
       letters.push(found.value);
     }
-    const ranges = withOffsets(queue.settled, ids.map(offsetOf), queue.minOffset);
-    if (ranges.length > LIMITS.settledLetterRanges)
-      return refused(
-        'limitReached',
-        `The tier remembers ${LIMITS.settledLetterRanges} separate runs of resent or dropped letters. Begin with the oldest.`,
-      );
+    const command = commandFor(queue, consumerGroup, letters);
+    if (!command.ok) return command;
     const again = 'Letters that were sent before this are still listed, and would be sent twice.';
     if (action === 'resend') {
       const retryTopic = await retryTopicOf(queue, consumerGroup);
@@ -139,37 +172,23 @@ export class RocketmqLetters {
         return isRefusedWhole ? sent : refused('timedOut', `${sent.refusal.message} ${again}`);
       }
     }
-    const last = letters.find(({ queueOffset }) => queueOffset + 1 === ranges.at(-1)?.[1]);
-    const settled = {
-      set: groupName(queue.place.group),
-      consumerGroup,
-      ranges,
-      lastStoredWallMs: last?.storedWallMs ?? queue.record?.lastStoredWallMs ?? 0,
-    };
-    const noted = await this.#ports.node.propose({
-      type: 'rocketmqTopic.noteSettled',
-      settled,
-      former: queue.record?.ranges ?? null,
-    });
+    const noted = await this.#ports.node.propose(command.value);
     return noted.ok || action === 'drop' ? noted : refused('timedOut', `${noted.refusal.message} ${again}`);
   }
 
   /**
    * Reads dead letters from offset `from`, and appends them to `letters` until that list has at least `wanted` entries.
+   * If `LETTERS_READ` ends the reading first, it returns the offset from which to continue.
    */
   async #read(
     { broker, place, settled, minOffset, maxOffset }: Queue,
     from: number,
     wanted: number,
     letters: DeadLetter[],
-  ): Promise<Result<null>> {
+  ): Promise<Result<number | null>> {
     let offset = nextOutside(settled, Math.max(from, minOffset));
     for (let read = 0; offset < maxOffset && letters.length < wanted; read += SEARCH_LIMITS.rocketmqBatch) {
-      if (read >= LETTERS_READ)
-        return refused(
-          'limitReached',
-          `${place.group} has many dead letters of the group's other topics. Go on after ${place.group}:0-${offset - 1}.`,
-        );
+      if (read >= LETTERS_READ) return accepted(offset);
       const count = Math.min(SEARCH_LIMITS.rocketmqBatch, maxOffset - offset);
       const batch = await readQueue(broker, this.#deadTopic, 0, offset, count);
       if (!batch.ok) return batch;
@@ -181,7 +200,7 @@ export class RocketmqLetters {
     return accepted(null);
   }
 
-  #isOpen(settled: Ranges, { properties, queueOffset }: StoredMessage): boolean {
+  #isOpen(settled: OffsetSet, { properties, queueOffset }: StoredMessage): boolean {
     const { topic, consumerGroup } = this.#of;
     // The broker records the topic from which the message was read last. For POP, that may be the retry topic.
     const origins = [topic, ...popRetryTopics(consumerGroup, topic)];

@@ -5,6 +5,7 @@
  */
 
 import { type Delivery, type MessageLife, SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
+import { NO_OFFSETS, nextOutside } from '../../../core/primitives/offset-sets.ts';
 import { accepted, type Result } from '../../../core/primitives/refusal.ts';
 import {
   DEAD_LETTER_PREFIX,
@@ -13,7 +14,6 @@ import {
   TRACE_TOPIC,
 } from '../../../core/state/rocketmq/topic-queries.ts';
 import { delivery, type Fate, fateAtMaster } from '../../../core/topics/messages/fates.ts';
-import { nextOutside } from '../../../core/topics/messages/offset-ranges.ts';
 import type { AdminConnection } from '../../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST } from '../../../rocketmq/wire/codes.ts';
 import { consumeStatsSchema, groupListSchema } from '../../../rocketmq/wire/messages/admin.ts';
@@ -134,12 +134,12 @@ async function deliveryOf(
   };
   if (newest.topic === SCHEDULE_TOPIC) return accepted(delivery(consumerGroup, 'retrying', known));
   if (newest.topic === deadTopic) {
-    const ranges =
+    const settled =
       facts.settled.find(
         (one) => one.consumerGroup === consumerGroup && newest.storedWallMs <= one.lastStoredWallMs,
-      )?.ranges ?? [];
+      ) ?? NO_OFFSETS;
     const note =
-      nextOutside(ranges, newest.queueOffset) === newest.queueOffset ? null : 'Its dead letter was dropped.';
+      nextOutside(settled, newest.queueOffset) === newest.queueOffset ? null : 'Its dead letter was dropped.';
     return accepted(delivery(consumerGroup, 'dead', { ...known, note }));
   }
   if (lastCall?.outcome === 'succeeded' && lastCall.wallMs >= newest.storedWallMs)

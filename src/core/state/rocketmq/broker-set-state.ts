@@ -7,6 +7,7 @@
 import { z } from 'zod';
 import { MAX_EPOCH } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
+import { offsetSetShape } from '../settled-offsets.ts';
 import {
   clusterNameSchema,
   countSchema,
@@ -412,12 +413,8 @@ export type DeclaredTopic = Replicated<typeof declaredTopicSchema>;
 export const settledLettersSchema = z.strictObject({
   set: groupNameSchema,
   consumerGroup: textSchema,
-  /** Ascending ranges of offsets in the dead-letter queue, each with an exclusive end. */
-  ranges: z
-    .array(z.tuple([countSchema, countSchema]))
-    .min(1)
-    .max(LIMITS.settledLetterRanges),
-  /** When the last letter of these ranges was stored. Another time at its offset shows that the queue was made anew. */
+  ...offsetSetShape,
+  /** When the last of these letters was stored. Another time at its offset shows that the queue was made anew. */
   lastStoredWallMs: wallMsSchema,
 });
 export type SettledLetters = Replicated<typeof settledLettersSchema>;

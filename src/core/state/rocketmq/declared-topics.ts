@@ -3,9 +3,11 @@ import { z } from 'zod';
 import { commandLine } from '../../primitives/command-line.ts';
 import type { GroupName } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
+import { endOf, NO_OFFSETS } from '../../primitives/offset-sets.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { checkLabels } from '../clusters.ts';
 import { commandRule } from '../command-rule.ts';
+import { addedOffsetsShape, rangesSchema, SETTLED_OFFSETS_LEVEL, withSettled } from '../settled-offsets.ts';
 import type { MetadataState, MutableMetadata } from '../state.ts';
 import {
   GOVERNANCE_LEVEL,
@@ -165,11 +167,11 @@ function stopWrites(store: MutableMetadata, command: Replicated<typeof stopWrite
   return accepted(null);
 }
 
-/** Replaces the record of a dead-letter queue, unless another request has changed it since `former` was read. */
+/** Below `SETTLED_OFFSETS_LEVEL`: replaces the record of a dead-letter queue, if its ranges are still the `former` ones. */
 const noteSettledSchema = z.strictObject({
   type: z.literal('rocketmqTopic.noteSettled'),
-  settled: settledLettersSchema,
-  former: settledLettersSchema.shape.ranges.nullable(),
+  settled: settledLettersSchema.omit({ bitmaps: true }).extend({ ranges: rangesSchema.min(1) }),
+  former: rangesSchema.min(1).nullable(),
 });
 
 function noteSettled(
@@ -177,9 +179,35 @@ function noteSettled(
   { settled, former }: Replicated<typeof noteSettledSchema>,
 ): Result<null> {
   const key = `${settled.set}/${settled.consumerGroup}`;
-  if (String(store.settledLetters.get(key)?.ranges ?? null) !== String(former))
+  const record = store.settledLetters.get(key);
+  if (String(record?.ranges ?? null) !== String(former) || record?.bitmaps !== undefined)
     return refused('busy', 'Another request has changed these dead letters at the same time.');
   store.settledLetters.set(key, settled);
+  return accepted(null);
+}
+
+/** Adds to the record of a dead-letter queue, so that concurrent requests do not conflict. */
+const addSettledSchema = z.strictObject({
+  type: z.literal('rocketmqTopic.addSettled'),
+  set: groupNameSchema,
+  consumerGroup: textSchema,
+  ...addedOffsetsShape,
+  /** When the letter at the highest of the offsets was stored. */
+  lastStoredWallMs: wallMsSchema,
+  /** The `lastStoredWallMs` of a record that is void, because its letters are gone or the queue was made anew. */
+  voidWallMs: wallMsSchema.nullable(),
+});
+
+function addSettled(store: MutableMetadata, command: Replicated<typeof addSettledSchema>): Result<null> {
+  const { set, consumerGroup, offsets, voidWallMs } = command;
+  const key = `${set}/${consumerGroup}`;
+  const found = store.settledLetters.get(key);
+  const record = found?.lastStoredWallMs === voidWallMs ? undefined : found;
+  const united = withSettled(record ?? NO_OFFSETS, command, store.featureLevel);
+  if (!united.ok) return united;
+  const { lastStoredWallMs } =
+    record !== undefined && endOf(record) > Math.max(...offsets) ? record : command;
+  store.settledLetters.set(key, { set, consumerGroup, ...united.value, lastStoredWallMs });
   return accepted(null);
 }
 
@@ -263,6 +291,7 @@ export const DECLARED_TOPIC_COMMANDS = [
   commandRule(addSchema, add, 'routes', level),
   commandRule(setSchema, set, 'routes', level),
   commandRule(stopWritesSchema, stopWrites, 'routes', level),
+  commandRule(addSettledSchema, addSettled, 'nothing', { command: SETTLED_OFFSETS_LEVEL }),
   commandRule(noteSettledSchema, noteSettled, 'nothing', level),
   commandRule(removeSchema, remove, 'routes', level),
   commandRule(noteRemovedSchema, noteRemoved, 'nothing', level),

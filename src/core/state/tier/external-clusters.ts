@@ -5,9 +5,11 @@
 import { z } from 'zod';
 import { type GroupKey, keyParts } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
+import { NO_OFFSETS, type OffsetSet } from '../../primitives/offset-sets.ts';
 import { groupsOf } from '../../primitives/queue-counts.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
+import { addedOffsetsShape, SETTLED_OFFSETS_LEVEL, withSettled } from '../settled-offsets.ts';
 import type { ExternalCluster } from '../state.ts';
 import { externalClusterSchema, type MetadataState, type MutableMetadata, type Topic } from '../state.ts';
 import {
@@ -18,7 +20,7 @@ import {
   wallMsSchema,
 } from '../state-parts.ts';
 import { addChange } from './history.ts';
-import { KAFKA_SETTLING_LEVEL, settledOnKafkaSchema } from './kafka-notes.ts';
+import { KAFKA_SETTLING_LEVEL, type SettledOnKafka, settledOnKafkaSchema } from './kafka-notes.ts';
 
 /** The keys of the external clusters among these queues. */
 export const externalsOf = (
@@ -118,11 +120,36 @@ function remove(store: MutableMetadata, { key, by, wallMs }: Replicated<typeof r
   return accepted(null);
 }
 
-/** Replaces a consumer group's settled letters, if its ranges are still the `former` ones. */
+/** The offsets of the dead letters that were resent or dropped. `topicId` is Kafka's id of the dead-letter topic. */
+export const settledOnKafka = (
+  external: ExternalCluster,
+  consumerGroup: string,
+  topicId: string,
+): OffsetSet =>
+  external.settledLetters?.find((one) => one.consumerGroup === consumerGroup && one.topicId === topicId) ??
+  NO_OFFSETS;
+
+function saveSettled(
+  store: MutableMetadata,
+  external: ExternalCluster,
+  settled: SettledOnKafka,
+): Result<null> {
+  const { key, settledLetters = [] } = external;
+  // Leaving out removed groups bounds the list by the limit on consumer groups.
+  const others = settledLetters.filter(
+    ({ consumerGroup }) =>
+      consumerGroup !== settled.consumerGroup &&
+      store.consumerGroups.has(`${keyParts(key).cluster}/${consumerGroup}`),
+  );
+  store.externalClusters.set(key, { ...external, settledLetters: [...others, settled] });
+  return accepted(null);
+}
+
+/** Below `SETTLED_OFFSETS_LEVEL`: replaces a consumer group's settled letters, if its ranges are still the `former` ones. */
 const noteSettledSchema = z.strictObject({
   type: z.literal('externalCluster.noteSettled'),
   key: groupKeySchema,
-  settled: settledOnKafkaSchema,
+  settled: settledOnKafkaSchema.omit({ bitmaps: true }),
   former: settledOnKafkaSchema.shape.ranges,
 });
 
@@ -132,20 +159,30 @@ function noteSettled(
 ): Result<null> {
   const external = store.externalClusters.get(key);
   if (external === undefined) return refused('unknownGroup', `No external cluster ${key} is declared.`);
-  const all = external.settledLetters ?? [];
-  const earlier = all.find(({ consumerGroup }) => consumerGroup === settled.consumerGroup);
-  const ranges = earlier?.topicId === settled.topicId ? earlier.ranges : [];
-  if (ranges.join() !== former.join())
+  const { ranges, bitmaps } = settledOnKafka(external, settled.consumerGroup, settled.topicId);
+  if (ranges.join() !== former.join() || bitmaps !== undefined)
     return refused(
       'stale',
       `Another request has just resent or dropped letters of ${settled.consumerGroup}.`,
     );
-  // Leaving out removed groups bounds the list by the limit on consumer groups.
-  const others = all.filter(
-    (one) => one !== earlier && store.consumerGroups.has(`${keyParts(key).cluster}/${one.consumerGroup}`),
-  );
-  store.externalClusters.set(key, { ...external, settledLetters: [...others, settled] });
-  return accepted(null);
+  return saveSettled(store, external, settled);
+}
+
+/** Adds to a consumer group's settled letters, so that concurrent requests do not conflict. */
+const addSettledSchema = z.strictObject({
+  type: z.literal('externalCluster.addSettled'),
+  key: groupKeySchema,
+  consumerGroup: textSchema,
+  topicId: textSchema,
+  ...addedOffsetsShape,
+});
+
+function addSettled(store: MutableMetadata, command: Replicated<typeof addSettledSchema>): Result<null> {
+  const { key, consumerGroup, topicId } = command;
+  const external = store.externalClusters.get(key);
+  if (external === undefined) return refused('unknownGroup', `No external cluster ${key} is declared.`);
+  const united = withSettled(settledOnKafka(external, consumerGroup, topicId), command, store.featureLevel);
+  return united.ok ? saveSettled(store, external, { consumerGroup, topicId, ...united.value }) : united;
 }
 
 const level = { command: GOVERNANCE_LEVEL };
@@ -153,8 +190,12 @@ const level = { command: GOVERNANCE_LEVEL };
 export const EXTERNAL_CLUSTER_COMMANDS = [
   commandRule(setSchema, set, 'routes', {
     ...level,
-    fields: { 'external.settledLetters': KAFKA_SETTLING_LEVEL },
+    fields: {
+      'external.settledLetters': KAFKA_SETTLING_LEVEL,
+      'external.settledLetters.bitmaps': SETTLED_OFFSETS_LEVEL,
+    },
   }),
   commandRule(noteSettledSchema, noteSettled, 'nothing', { command: KAFKA_SETTLING_LEVEL }),
+  commandRule(addSettledSchema, addSettled, 'nothing', { command: SETTLED_OFFSETS_LEVEL }),
   commandRule(removeSchema, remove, 'nothing', level),
 ] as const;

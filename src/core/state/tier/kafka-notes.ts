@@ -1,7 +1,7 @@
 /** The facts about a Kafka topic that the tier has to store, because Kafka does not keep them. */
 import { z } from 'zod';
-import { LIMITS } from '../../primitives/limits.ts';
-import { countSchema, groupKeySchema, type Replicated, textSchema } from '../state-parts.ts';
+import { offsetSetShape } from '../settled-offsets.ts';
+import { groupKeySchema, type Replicated, textSchema } from '../state-parts.ts';
 
 /**
  * From this feature level on, the tier stores notes about Kafka topics, and closes such topics to writes in ways that
@@ -48,6 +48,6 @@ export const settledOnKafkaSchema = z.strictObject({
   consumerGroup: textSchema,
   /** Kafka's id of the dead-letter topic. The ranges do not apply to a topic that was created again. */
   topicId: textSchema,
-  /** Ascending ranges of offsets, each with an exclusive end. */
-  ranges: z.array(z.tuple([countSchema, countSchema])).max(LIMITS.settledLetterRanges),
+  ...offsetSetShape,
 });
+export type SettledOnKafka = Replicated<typeof settledOnKafkaSchema>;

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { groupKey, groupName } from '../../../../src/core/primitives/identifiers.ts';
+import type { Ranges } from '../../../../src/core/primitives/offset-sets.ts';
 import type { Command } from '../../../../src/core/state/command.ts';
-import type { Ranges } from '../../../../src/core/topics/messages/offset-ranges.ts';
 import { AUTHOR, CLUSTER, IDC_A } from '../broker-set-fixture.ts';
 import { bootstrap, Ledger } from '../ledger.ts';
 
@@ -39,4 +39,18 @@ test('of two simultaneous requests, the second does not undo the first', () => {
 
 test('the ranges of a dead-letter topic that was created again replace the old ones', () => {
   assert.deepEqual(rangesIn(withTwoSettled().accept(settle([], [[5, 6]], 'second-id'))), [[5, 6]]);
+});
+
+test('after the upgrade, simultaneous requests both add to the record of 0.4.0', () => {
+  const ledger = withTwoSettled();
+  for (const offset of [3, 2])
+    ledger.accept({
+      type: 'externalCluster.addSettled',
+      key,
+      consumerGroup: 'billing',
+      topicId: 'first-id',
+      offsets: [offset],
+      oldest: 0,
+    });
+  assert.deepEqual(rangesIn(ledger), [[0, 4]]);
 });

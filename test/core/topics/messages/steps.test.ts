@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { countFrom, nextOutside, withOffsets } from '../../../../src/core/topics/messages/offset-ranges.ts';
+
 import { isWanted, stepsOf, wantedOf } from '../../../../src/core/topics/messages/steps.ts';
 
 const QUERY = { limit: 20, reader: 'operator' } as const;
@@ -26,20 +26,4 @@ it('keys and traces match only for a caller who may read contents', () => {
     );
   assert.deepEqual(matches(true), [true, true, true, true, false]);
   assert.deepEqual(matches(false), [true, false, false, false, false]);
-});
-
-it('settled offsets merge into ranges, and those that the broker has deleted are forgotten', () => {
-  const ranges = withOffsets(
-    [
-      [0, 2],
-      [5, 7],
-    ],
-    [8, 7, 12],
-    3,
-  );
-  assert.deepEqual(ranges, [
-    [5, 9],
-    [12, 13],
-  ]);
-  assert.deepEqual([nextOutside(ranges, 4), nextOutside(ranges, 5), countFrom(ranges, 6)], [4, 9, 4]);
 });

@@ -6,6 +6,7 @@ import { sharedSetUp } from '../../../support/shared-set-up.ts';
 import { fetchedJars, NEEDS_JAVA } from '../../java-suite.ts';
 import { progress } from '../../progress.ts';
 import { PLACES, startKafkaGround } from '../ground.ts';
+import { INTERFERENCE_CASES } from './interference.ts';
 import { losesGrant, plansAdoption, REPORT_CASES } from './reports.ts';
 import { RESEND_CASES } from './resends.ts';
 import { stageOf } from './stage.ts';
@@ -34,7 +35,11 @@ describe('a tier with one Kafka broker', NEEDS_JAVA, () => {
   });
 
   describe('side by side', { concurrency: CASES_AT_ONCE }, () => {
-    for (const [topic, [what, queues, work]] of Object.entries({ ...REPORT_CASES, ...RESEND_CASES }))
+    for (const [topic, [what, queues, work]] of Object.entries({
+      ...REPORT_CASES,
+      ...RESEND_CASES,
+      ...INTERFERENCE_CASES,
+    }))
       test(`${topic}: ${what}`, async () => {
         const stage = stageOf(await shared.get(), topic);
         await stage.declare(topic, {

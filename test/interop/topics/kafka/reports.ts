@@ -98,6 +98,10 @@ async function newerGroups({ ground, admin, topic, java, flowIs }: Stage): Promi
     );
     const unowned = taken(await admin.call('unownedList', { query: {} }), 'the list');
     assert.doesNotMatch(JSON.stringify(unowned), new RegExp(`${topic}-(share|streams)|__share`));
+    assert.match(
+      await ground.pollux(`topic move ${topic} --to ${PLACES.streams} --plan`),
+      new RegExp(`${topic}-share.*${topic}-streams.*does not wait`, 's'),
+    );
   } finally {
     await groups.kill();
   }
@@ -130,7 +134,11 @@ export const REPORT_CASES: Cases = {
   bursts: ['the rates are those of a stock group that works in bursts and commits rarely', 3, ratesOfBursts],
   planned: ['a rewind is planned while a member runs, and refused', 1, plansRewind],
   capped: ['a partition needs no more replicas in sync than it has', 1, cappedInSync],
-  newer: ['share groups and streams groups are not listed, and hold no move up', 1, newerGroups],
+  newer: [
+    "share groups and streams groups are named only by a move's plan, and hold no move up",
+    1,
+    newerGroups,
+  ],
 };
 
 export async function plansAdoption({ ground, topic, java }: Stage): Promise<void> {

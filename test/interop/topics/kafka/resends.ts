@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { pathToFileURL } from 'node:url';
+import { encodeLetter, originalOf } from '../../../../src/brokers/kafka/client/letters.ts';
 import { deadLetterTopic, resentGroup, resentTopic } from '../../../../src/brokers/kafka/client/records.ts';
 import { deadLettersLink } from '../../../../src/reports/places.ts';
 import { Consumer, type Delivery } from '../../../../src/sdk/index.ts';
@@ -13,6 +14,7 @@ import { post, receive, startGateway } from '../../../support/gateway.ts';
 import { taken } from '../../../support/ground.ts';
 import { type Condition, repeatOn } from '../../../support/repeat-on.ts';
 import { PLACES } from '../ground.ts';
+import { sendAsSuperUser } from './other-programs.ts';
 import { resentReadersAre } from './reader.ts';
 import { type Cases, keys, type Stage } from './stage.ts';
 
@@ -197,6 +199,51 @@ async function twoTopics({
     copies().map((one) => `${one.topic} ${one.key}`),
     [`${topic} mine`],
   );
+}
+
+/** A dead letter or a resent copy of `origin`, for a stock producer. */
+function letterOf(origin: string, offset: number) {
+  const record = { key: null, value: Buffer.from('job'), headers: [], offset, wallMs: Date.now() };
+  const { headers } = encodeLetter(originalOf(origin, 0, record));
+  return {
+    value: record.value,
+    headers: new Map(headers.map(([name, bytes]) => [Buffer.from(name), bytes ?? Buffer.alloc(0)])),
+  };
+}
+
+async function interleaved({
+  ground,
+  topic,
+  member,
+  lettersAre,
+  readersAre,
+  settle,
+  admin,
+}: Tools): Promise<void> {
+  const letters = Array.from({ length: 1_200 }, (_, at) => letterOf(at % 2 === 0 ? topic : 'another', at));
+  await sendAsSuperUser(
+    ground.kafka,
+    letters.map((one) => ({ ...one, topic: deadLetterTopic(topic) })),
+  );
+  const { getsCopies } = member();
+  await readersAre(1);
+  const firstPage = idsOf(await lettersAre(50));
+  assert.deepEqual(await Promise.all(firstPage.slice(0, 3).map((id) => settle('resend', [id]))), [1, 1, 1]);
+  assert.match(await ground.pollux(`topic dead-letters resend ${topic} ${topic} --all`), /^resent 597 /);
+  assert.equal(new Set(idsOf(await getsCopies(600))).size, 600);
+  const left = taken(
+    await admin.call('deadLetterList', { parameters: { topic, consumerGroup: topic } }),
+    'the list',
+  );
+  assert.deepEqual([left.deadLetters, left.total], [[], 600]);
+}
+
+async function unreadCopy({ ground, topic, member, ownerHears, alert }: Tools): Promise<void> {
+  const timestamp = BigInt(Date.now() - 3_600_000);
+  await sendAsSuperUser(ground.kafka, [{ ...letterOf(topic, 0), topic: resentTopic(topic), timestamp }]);
+  await ownerHears('resendsUnread', /has unfinished messages/);
+  await member().getsCopies(1);
+  await eventually('the alert is cleared', async () => (await alert('resendsUnread')) === undefined);
 }
 
 const besideStock =
@@ -408,6 +455,12 @@ export const RESEND_CASES: Cases = {
     withTools(comesBack),
   ],
   both: ["a copy belongs to one of its group's topics, and can fail again", 1, withTools(twoTopics)],
+  mixed: [
+    'letters among those of another topic are resent at the same time, and all at once',
+    1,
+    withTools(interleaved),
+  ],
+  unread: ['a copy that nobody reads reaches the owner', 1, withTools(unreadCopy)],
   classic: ['a stock member gets no copy, and hides none', 2, withTools(besideStock('classic'))],
   modern: ["nor does one with Kafka 4's group protocol", 2, withTools(besideStock('consumer'))],
   released: ["a letter of 0.3.0's SDK is resent once a newer member runs", 2, withTools(besideReleased)],
