@@ -62,8 +62,15 @@ export class BrokerHealth {
     return this.#watch.logins;
   }
 
-  /** Why the gateway is unhealthy, or null. */
+  /**
+   * Why the gateway is unhealthy, or null. A load balancer takes an unhealthy gateway away from all teams, so one team's
+   * refused login does not count while other brokers are in use.
+   */
   get refusal(): Refusal | null {
+    return this.#watch.isLockedOutEverywhere ? this.#lockOut() : null;
+  }
+
+  #lockOut(): Refusal | null {
     const names = this.#watch.lockedOutAt.map(({ name }) => name);
     if (names.length === 0) return null;
     return {
@@ -98,11 +105,11 @@ export class BrokerHealth {
   }
 
   /**
-   * Forgets the topics that no caller has used lately. While the gateway is locked out it gets no callers, so topics
+   * Forgets the topics that no caller has used lately. While the gateway is locked out it may get no callers, so topics
    * that have worked are kept during that time.
    */
   #forgetUnused(): void {
-    const isLockedOut = this.refusal !== null;
+    const isLockedOut = this.#lockOut() !== null;
     for (const [topic, { usedMs, hasWorked }] of this.#topics)
       if (performance.now() - usedMs > GATEWAY_LIMITS.logins.unusedMs && !(isLockedOut && hasWorked))
         this.#topics.delete(topic);
@@ -138,7 +145,8 @@ export class BrokerHealth {
       this.#reports.set(key, before.get(key) ?? this.#startReport(target, caller));
     }
     for (const [key, session] of before) if (!this.#reports.has(key)) void session.leave();
-    if (this.refusal !== null) this.#ports.onLockedOut(this.refusal);
+    const lockOut = this.#lockOut();
+    if (lockOut !== null) this.#ports.onLockedOut(lockOut);
   }
 
   /**

@@ -19,6 +19,7 @@ export class LoginWatch {
   logins: BrokerLogins;
   readonly #ports: Ports;
   #refused: readonly Refused[] = [];
+  #targetCount = 0;
   #checkedMs = Number.NEGATIVE_INFINITY;
   #isSuspect = false;
 
@@ -30,6 +31,11 @@ export class LoginWatch {
   /** The brokers that have refused the login twice in a row, and not accepted it since. */
   get lockedOutAt(): LoginTarget[] {
     return this.#refused.flatMap(({ target, isConfirmed }) => (isConfirmed ? target : []));
+  }
+
+  /** Whether all brokers that the callers use refuse the login. */
+  get isLockedOutEverywhere(): boolean {
+    return this.#targetCount > 0 && this.lockedOutAt.length === this.#targetCount;
   }
 
   /** A caller's request has failed at a broker, so the next check comes sooner. */
@@ -46,12 +52,14 @@ export class LoginWatch {
     if (nowMs - this.#checkedMs < (hasReason ? urgentMs : routineMs)) return;
     this.#checkedMs = nowMs;
     this.#isSuspect = false;
-    const targets = (await this.#ports.targets()).filter(({ isRoutine }) => isRoutine || hasReason);
+    const all = await this.#ports.targets();
+    const targets = all.filter(({ isRoutine }) => isRoutine || hasReason);
     if (isChanged && !(await this.#wouldLockOut(offered, targets))) {
       this.logins = offered;
       this.#ports.onNewLogins();
     }
     this.#refused = (await Promise.all(targets.map((target) => this.#refusalAt(target)))).flat();
+    this.#targetCount = all.length;
   }
 
   /**

@@ -162,10 +162,16 @@ export class Gateway {
     this.#served = current;
   }
 
-  #health(): Result<Answer> {
-    const refusal =
-      this.#ports.clients.stopping?.refusal ?? this.#callers.distrust ?? this.#ports.brokers.refusal;
+  /** Fails only if the gateway can serve nobody. It ignores logins, because the next caller may use other brokers. */
+  #readiness(): Result<Answer> {
+    const refusal = this.#ports.clients.stopping?.refusal ?? this.#callers.distrust;
     return refusal === null ? accepted({ status: 200, body: { ok: true } }) : { ok: false, refusal };
+  }
+
+  #health(): Result<Answer> {
+    const ready = this.#readiness();
+    const { refusal } = this.#ports.brokers;
+    return ready.ok && refusal !== null ? { ok: false, refusal } : ready;
   }
 
   #createServer(): FastifyInstance {
@@ -186,7 +192,7 @@ export class Gateway {
       ...(this.#served && { https: this.#served }),
     });
     server.server.maxConnections = GATEWAY_LIMITS.connections;
-    if (this.#served) answerPlainClients(server, { '/healthz': () => this.#health().ok });
+    if (this.#served) answerPlainClients(server, { '/healthz': () => this.#health().ok, '/readyz': () => this.#readiness().ok });
     // A body is read only once its token is known, and within that token's budget.
     server.removeAllContentTypeParsers();
     server.addContentTypeParser('*', (_request, _payload, done) => done(null));
@@ -197,6 +203,7 @@ export class Gateway {
       reply.type(registry.contentType).send(await registry.metrics()),
     );
     server.get('/healthz', (_, reply) => void respond(reply, this.#health()));
+    server.get('/readyz', (_, reply) => void respond(reply, this.#readiness()));
     server.get('/openapi.json', () => openApiOf(this.#options.version));
     const post = (path: string, serve: (request: FastifyRequest, reply: FastifyReply) => Promise<void>) =>
       server.post(

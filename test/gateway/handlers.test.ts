@@ -179,7 +179,7 @@ test('a gateway that stops refuses new work, and still takes the receipts of wha
   await redis.write('held');
   const held = await gateway.next();
   const stopped = gateway.stop();
-  assert.equal((await fetch(`${gateway.url}/healthz`)).status, 503);
+  for (const path of ['healthz', 'readyz']) assert.equal((await fetch(`${gateway.url}/${path}`)).status, 503);
   assert.match(textOf(await gateway.call('send', { body: 'late' })), /^503 .*stopping/);
   assert.match(textOf(await gateway.call('receive', {})), /^503 .*stopping/);
   assert.equal(await gateway.acknowledge(held), 200);

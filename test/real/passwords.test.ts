@@ -118,6 +118,7 @@ describe('a changed password', { concurrency: true }, () => {
     assert.deepEqual(await receive(groupUrl, tier.token, {}), []);
     await eventually('the tier has an alert', isAlerted);
     assert.match(await health(), /brokers of gated refuse this gateway's login/);
+    assert.equal((await fetch(`${gateway.url}/readyz`)).status, 200);
 
     writeFileSync(file, JSON.stringify({ password: NEW }));
     await eventually('the alert is cleared', async () => !(await isAlerted()));

@@ -58,7 +58,8 @@ spec:
             - { name: POD_IP, valueFrom: { fieldRef: { fieldPath: status.podIP } } }
             {{- include "pollux.items" $.Values.gateway.extraEnv | nindent 12 }}
           resources: {{ toJson $.Values.gateway.resources }}
-          readinessProbe: { httpGet: { path: /healthz, port: 7480 }, periodSeconds: 2 }
+          # Not /healthz: all pods have the same logins, so a broker that refuses them would leave the Service without a pod.
+          readinessProbe: { httpGet: { path: /readyz, port: 7480 }, periodSeconds: 2 }
           # Kubernetes removes a pod from its Service while it stops the pod, not before. So callers still arrive for a moment.
           lifecycle: { preStop: { exec: { command: [sleep, "5"] } } }
           volumeMounts:

@@ -477,7 +477,7 @@ export const ALERTS = {
     impact: 'Callers of a gateway cannot send or receive once its open connections end',
     subjects: ['group'],
     meaning:
-      "A broker refuses a gateway's login. The gateway is unhealthy, and its callers fail once its open connections end",
+      "A broker refuses a gateway's login. The callers that use this broker fail once the gateway's open connections end",
     remedy:
       "Write the broker's current password into the gateway's `--brokers-file`. The gateway reads the file again within seconds, without a restart.",
     page: 'guides/gateway.md',
