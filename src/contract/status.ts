@@ -102,6 +102,8 @@ const rocketmqAccessSchema = z.object({
 /** What one node leaves unprotected. Each message names the command or the setting that closes the gap. */
 export const securityGapsSchema = z.array(z.object({ name: z.string(), message: z.string() })).readonly();
 
+const tierHealthSchema = z.object({ level: z.enum(['ok', 'warning', 'critical']), reasons: z.array(z.string()) });
+
 export const statusAnswerSchema = z.object({
   /** The id of the tier, the Raft group of pollux nodes. Null until the nodes have first formed that group. */
   tierId: z.string().nullable(),
@@ -136,7 +138,9 @@ export const statusAnswerSchema = z.object({
    * The overall health. `critical`: writes are stalled somewhere, or no failover is possible. Earlier releases omit
    * `health`, `servers` and `leftOut`.
    */
-  health: z.object({ level: z.enum(['ok', 'warning', 'critical']), reasons: z.array(z.string()) }).optional(),
+  health: tierHealthSchema.optional(),
+  /** The health without the alerts that belong to applications. It is absent while there is no such alert. */
+  healthWithoutOwners: tierHealthSchema.optional(),
   /** The Redis servers and brokers with their health, those with a problem first. */
   servers: z.array(serverSchema).optional(),
   /** The number of servers and alerts that did not fit into their lists. */

@@ -19,7 +19,7 @@ spec:
         - -c
         - |
           attempts=$1
-          until {{ if .Values.redis.enabled }}pollux group show {{ .Values.redis.group }} >/dev/null && {{ end }}pollux status --check; do
+          until {{ if .Values.redis.enabled }}pollux group show {{ .Values.redis.group }} >/dev/null && {{ end }}pollux status --check --ignore-owners; do
             attempts=$((attempts - 1))
             [ $attempts -gt 0 ] || exit 1
             sleep 5

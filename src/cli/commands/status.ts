@@ -25,14 +25,20 @@ export const status: Complete = (command, register) =>
     command.option(
       '--check',
       'act as a monitoring plugin: print one line, and exit with 0 (ok), 1 (warning), 2 (critical) or 3 (unknown)',
-    ),
+    ).option('--ignore-owners', "judge the health without the alerts of applications' owners, such as backlogs"),
     async ({ connection, paint, progress }, { options }) => {
-      const answer = await progress.during('asking for the status', askForStatus(connection));
+      const asked = await progress.during('asking for the status', askForStatus(connection));
+      const answer = options.ignoreOwners === true ? withoutOwners(asked) : asked;
       if (options.check === true) return checkOutcome(answer);
       if (!answer.ok) return failureOutcome(answer.failure);
       return done(answer.value, statusText(paint, answer.value, answer.node));
     },
   );
+
+function withoutOwners(answer: AdminAnswer<StatusAnswer>): AdminAnswer<StatusAnswer> {
+  if (!answer.ok || answer.value.healthWithoutOwners === undefined) return answer;
+  return { ...answer, value: { ...answer.value, health: answer.value.healthWithoutOwners } };
+}
 
 type Health = { readonly level: keyof typeof CHECK_EXIT; readonly reasons: readonly string[] };
 

@@ -28,6 +28,7 @@ import { withNeeds } from './progress-views.ts';
 import { newestRotationView } from './report-views.ts';
 import { drillSummaryView } from './site-moves.ts';
 import { stopView } from './stops.ts';
+import { applicationOfAlerts } from '../../core/applications/alert-owners.ts';
 
 /**
  * The most servers that the status lists. This keeps the answer within the size that clients accept, even in the
@@ -130,7 +131,7 @@ function* healthView({
   nodeApi,
   nodeAlerts,
   clock,
-}: HttpListenerPorts): Steps<Pick<StatusAnswer, 'health' | 'servers' | 'alerts' | 'leftOut'>> {
+}: HttpListenerPorts): Steps<Pick<StatusAnswer, 'health' | 'healthWithoutOwners' | 'servers' | 'alerts' | 'leftOut'>> {
   const rows = yield* healthOfServers(nodeApi);
   // Most servers share a rank, so sorting the ranks costs far less than sorting the servers.
   const byRank = new Map<number, ServerHealth[]>();
@@ -142,8 +143,12 @@ function* healthView({
   yield LARGE_STEP;
   const ofNodes = nodeAlerts();
   const { alerts, leftOut } = yield* listedAlerts([...ofNodes, ...nodeApi.alerts()], { nodeApi, clock });
+  const applicationOf = applicationOfAlerts(nodeApi.state().applications);
+  const all = nodeApi.alerts();
+  const ofOperators = all.filter((alert) => applicationOf(alert) === null);
   return {
     health: yield* judgeHealth(nodeApi, servers, ofNodes),
+    ...(ofOperators.length < all.length && { healthWithoutOwners: yield* judgeHealth(nodeApi, servers, ofNodes, ofOperators) }),
     servers: yield* mapInSteps(servers.slice(0, MOST_SERVERS), serverView),
     alerts,
     leftOut: {
