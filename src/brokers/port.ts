@@ -122,6 +122,8 @@ export type ReplicaHealth = {
   readonly problems: readonly string[];
   readonly waiting: readonly string[];
   readonly layout: ReplicaLayout;
+  /** The addresses of the brokers that are up. */
+  readonly brokers: readonly string[];
 };
 
 /** One consumer group's subscription to one topic. All `places` are on the same kind of broker. */

@@ -33,6 +33,13 @@ export const checkEndpoints = {
       /** The messages about this node's certificates that expire soon. */
       expiringCertificates: z.array(z.string()),
       /**
+       * The first messages about expiring certificates of Redis servers and brokers, the number of servers whose certificate could
+       * not be read, and the first addresses of those. Only the leader has this field, and it is null if the leader cannot tell.
+       */
+      serverCertificates: z
+        .object({ problems: z.array(z.string()), unread: countSchema, examples: z.array(z.string()) })
+        .nullish(),
+      /**
        * RocketMQ's brokers, by whether their hook for rate limits asks the leader for shares. Absent without such brokers, and null if
        * the leader cannot tell. `isNeeded`: a broker without the hook has a topic with a limit.
        */

@@ -102,7 +102,10 @@ const rocketmqAccessSchema = z.object({
 /** What one node leaves unprotected. Each message names the command or the setting that closes the gap. */
 export const securityGapsSchema = z.array(z.object({ name: z.string(), message: z.string() })).readonly();
 
-const tierHealthSchema = z.object({ level: z.enum(['ok', 'warning', 'critical']), reasons: z.array(z.string()) });
+const tierHealthSchema = z.object({
+  level: z.enum(['ok', 'warning', 'critical']),
+  reasons: z.array(z.string()),
+});
 
 export const statusAnswerSchema = z.object({
   /** The id of the tier, the Raft group of pollux nodes. Null until the nodes have first formed that group. */

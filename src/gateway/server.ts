@@ -192,7 +192,11 @@ export class Gateway {
       ...(this.#served && { https: this.#served }),
     });
     server.server.maxConnections = GATEWAY_LIMITS.connections;
-    if (this.#served) answerPlainClients(server, { '/healthz': () => this.#health().ok, '/readyz': () => this.#readiness().ok });
+    if (this.#served)
+      answerPlainClients(server, {
+        '/healthz': () => this.#health().ok,
+        '/readyz': () => this.#readiness().ok,
+      });
     // A body is read only once its token is known, and within that token's budget.
     server.removeAllContentTypeParsers();
     server.addContentTypeParser('*', (_request, _payload, done) => done(null));

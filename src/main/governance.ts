@@ -45,7 +45,7 @@ export function openGovernance(
     return value;
   };
   const tellsOperators = webhookSettingsOf(configuration, keep).operators !== null;
-  redisSettingsOf(configuration, keep);
+  const hasRedisTls = Boolean(redisSettingsOf(configuration, keep)?.tls);
   clusterAccessOf(configuration, keep);
   kafkaLoginsOf(configuration, keep);
   const { placeOf: _, ...settings } = configuration;
@@ -59,6 +59,7 @@ export function openGovernance(
     clock,
     inSlices,
     tellsOperators,
+    hasRedisTls,
     nodeAlerts: alerts.list,
     spawn: () =>
       new Worker(new URL('./governance-worker.js', import.meta.url), { workerData, resourceLimits }),

@@ -100,7 +100,8 @@ export class ClosingWatch implements Feature {
   /** Asks the consensus thread only after the state has changed. */
   async #closings(): Promise<readonly Closing[]> {
     const { appliedIndex } = this.#ports.mirror.state();
-    if (this.#listed?.appliedIndex !== appliedIndex) this.#listed = { appliedIndex, closings: await this.#ports.node.closings() };
+    if (this.#listed?.appliedIndex !== appliedIndex)
+      this.#listed = { appliedIndex, closings: await this.#ports.node.closings() };
     return this.#listed.closings;
   }
 

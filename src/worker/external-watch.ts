@@ -32,6 +32,7 @@ type Health = {
   readonly answering: number;
   readonly problems: readonly string[];
   readonly layout?: ReplicaLayout | undefined;
+  readonly brokers?: readonly string[] | undefined;
 };
 
 const unreadLayout = ({ topics }: ExternalTask, problem: string): ReplicaLayout => ({
@@ -130,6 +131,11 @@ export class ExternalWatch implements Feature {
     return this.#health.get(key)?.answering ?? 0;
   }
 
+  /** Returns the addresses of the brokers that the cluster has listed at the last check. */
+  brokersOf(key: GroupKey): readonly string[] {
+    return this.#health.get(key)?.brokers ?? [];
+  }
+
   async #refresh(keys: readonly GroupKey[]): Promise<void> {
     const isAnyNew = (): boolean => keys.some((key) => !this.#health.has(key));
     if (this.#nowMs() - this.#checkedMs > EXTERNAL_LIMITS.retryEveryMs || isAnyNew()) await this.#check();
@@ -155,7 +161,7 @@ export class ExternalWatch implements Feature {
 
   async #checkAll(): Promise<void> {
     const check = async (task: ExternalTask) => {
-      const { answering, problems, waiting, layout } = await this.#ports.withBrokers((brokerOf) =>
+      const { answering, problems, waiting, layout, brokers } = await this.#ports.withBrokers((brokerOf) =>
         healthOf(brokerOf(task.external.kind), task),
       );
       const ofTopic = this.#provisioning.problemsAt(task.external.key);
@@ -165,7 +171,10 @@ export class ExternalWatch implements Feature {
         0,
         1,
       );
-      return [task.external.key, { answering, layout, problems: [...problems, ...unready] }] as const;
+      return [
+        task.external.key,
+        { answering, layout, brokers, problems: [...problems, ...unready] },
+      ] as const;
     };
     this.#health = new Map(await Promise.all((await this.#ports.node.externalTasks(null)).map(check)));
   }

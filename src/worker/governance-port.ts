@@ -1,5 +1,6 @@
 /** The requests that a node's listeners may send to the governance worker thread. No returned promise rejects. */
 
+import type { AnswerOf } from '../contract/endpoints.ts';
 import type { KafkaForecast } from '../contract/what-if.ts';
 import type { NotificationViews } from '../core/applications/notices.ts';
 import type { ReportViews } from '../core/applications/report/views.ts';
@@ -42,7 +43,11 @@ export type ProvisioningViews = {
   applyWriteStop(query: { readonly key: string }): Promise<Result<readonly WritableOutcome[]>>;
 };
 
+export type ServerCertificates = NonNullable<AnswerOf<'checks'>['serverCertificates']>;
+export type CertificateViews = { serverCertificates(query: null): Promise<ServerCertificates> };
+
 export type Views = NotificationViews &
+  CertificateViews &
   ProvisioningViews &
   ExternalViews &
   FlowViews &
@@ -69,6 +74,8 @@ export type GovernancePort = {
   reconcile(sets: readonly string[], names?: readonly string[]): Promise<Result<null>>;
   /** The conditions that a running change of queues is still waiting for, from the leader's driver. */
   queueChangeObstacles(change: Pick<ChangeView, 'key' | 'sinceIndex'>): Promise<Result<readonly string[]>>;
+  /** At the leader: what the servers' certificates show, or null if that is not known in time. */
+  serverCertificates(): Promise<ServerCertificates | null>;
   /** Runs one step of a planned move at the RocketMQ broker with this address. */
   runMoveStep(address: string, ask: MoveAsk): Promise<BrokerAnswer>;
 };

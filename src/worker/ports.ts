@@ -15,6 +15,7 @@ import type { ClusterName, GroupKey, GroupName, NodeName } from '../core/primiti
 import type { Result } from '../core/primitives/refusal.ts';
 import type { Application } from '../core/state/applications/application.ts';
 import type { ServiceHost } from '../core/state/applications/service.ts';
+import type { Registration } from '../core/state/rocketmq/broker-set-state.ts';
 import type { ChangeView, Holder, TopicView } from '../core/state/topic-view.ts';
 import type { BacklogPage, BacklogQuery } from '../core/topics/backlogs.ts';
 import type { SetTraits } from '../core/topics/broker-settings.ts';
@@ -88,6 +89,7 @@ export type NodeCalls = HostCalls &
      * transaction checks.
      */
     controlledBrokers(): readonly ControlledBroker[];
+    registeredBrokers(): readonly Pick<Registration, 'cluster' | 'name' | 'address'>[];
     /** The changes of the state since the update with this serial. */
     mirror(known: number): MirrorUpdate;
     /** Hands a finding of Stream maintenance to the leader's rules. */

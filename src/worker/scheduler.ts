@@ -7,11 +7,12 @@ import { streamMaintenance } from '../brokers/streams/maintenance.ts';
 import { RuleHistory } from '../core/applications/services/rule-history.ts';
 import { ownershipOf } from '../core/state/applications/ownership.ts';
 import { BrokerSets } from './broker-sets.ts';
+import { CertificateWatch } from './certificates/certificate-watch.ts';
 import { QueueChangeDriver } from './changes/driver.ts';
 import { moveProcedure } from './changes/move.ts';
 import { StalledChanges } from './changes/stalled-changes.ts';
-import { CollisionWatch } from './collision-watch.ts';
 import { ClosingWatch } from './closing-watch.ts';
+import { CollisionWatch } from './collision-watch.ts';
 import { detailViews } from './details.ts';
 import { ExternalWatch } from './external-watch.ts';
 import type { Applications, Feature, FeaturePorts } from './feature.ts';
@@ -74,6 +75,7 @@ export class Scheduler {
     const closingPorts = { ...ports, withBrokers: closings.withBrokers };
     const provisioning = new Provisioning(closingPorts, readings);
     const external = new ExternalWatch(ports, provisioning);
+    const certificates = new CertificateWatch({ ...ports, discoveredAt: (key) => external.brokersOf(key) });
     const inspection = new Inspection(ports, flows, external);
     const report = new Reporter(ports, flows, inspection);
     const notifier = new Notifier(ports);
@@ -120,6 +122,7 @@ export class Scheduler {
       rules,
       traffic,
       external,
+      certificates,
     ];
     this.views = {
       ...readings.views,
@@ -131,6 +134,7 @@ export class Scheduler {
       ...rules.views,
       ...traffic.views,
       ...external.views,
+      ...certificates.views,
       ...messageViews(ports),
       ...detailViews(ports),
     };

@@ -67,11 +67,20 @@ test("a broker's error reaches the callers only while it keeps coming", () => {
 
 test("one team's refused login does not lock a gateway out everywhere", async () => {
   const refusing = new Set(['vault']);
-  const targets = ['vault', 'orders'].map((name): LoginTarget => ({
-    name, topic: name, terms: '', isRoutine: true,
-    tryLogin: async () => (refusing.has(name) ? 'refused' : 'accepted'),
-  }));
-  const watch = new LoginWatch({ offered: () => ({}), targets: async () => targets, onNewLogins: assert.fail });
+  const targets = ['vault', 'orders'].map(
+    (name): LoginTarget => ({
+      name,
+      topic: name,
+      terms: '',
+      isRoutine: true,
+      tryLogin: async () => (refusing.has(name) ? 'refused' : 'accepted'),
+    }),
+  );
+  const watch = new LoginWatch({
+    offered: () => ({}),
+    targets: async () => targets,
+    onNewLogins: assert.fail,
+  });
   for (const round of [1, 2]) await watch.tick(round * GATEWAY_LIMITS.logins.routineMs);
   assert.deepEqual([watch.lockedOutAt.length, watch.isLockedOutEverywhere], [1, false]);
   refusing.add('orders');

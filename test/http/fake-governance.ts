@@ -9,5 +9,6 @@ export const IDLE_GOVERNANCE: GovernancePort = {
   clients: async () => accepted({ clients: [], leftOff: 0, undeclared: [], problems: [] }),
   reconcile: async () => accepted(null),
   queueChangeObstacles: async () => accepted([]),
+  serverCertificates: async () => ({ problems: [], unread: 0, examples: [] }),
   runMoveStep: async () => ({ kind: 'silent', waitedMs: 0 }),
 };

@@ -3,12 +3,12 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import type { TopicBroker } from '../../src/brokers/port.ts';
+import { placeholderTopic } from '../../src/brokers/streams/undeclared.ts';
 import type { AlertFinding } from '../../src/core/alerts/board.ts';
 import { clusterName, groupKey, groupName, topicName } from '../../src/core/primitives/identifiers.ts';
 import { accepted, refused } from '../../src/core/primitives/refusal.ts';
 import type { Command } from '../../src/core/state/command.ts';
 import { FEATURE_LEVEL } from '../../src/core/state/state-parts.ts';
-import { placeholderTopic } from '../../src/brokers/streams/undeclared.ts';
 import type { ClosingCheck, WritableOutcome } from '../../src/core/topics/closings.ts';
 import { sideOf } from '../../src/core/topics/sides.ts';
 import { inSlices } from '../../src/platform/turns.ts';
@@ -21,11 +21,17 @@ import { bootstrap, Ledger } from '../core/state/ledger.ts';
 
 const NAMED = { cluster: CLUSTER, name: topicName('clicks') };
 
-const queuesOn = (name: string, cluster = CLUSTER) => [{ group: groupKey(cluster, groupName(name)), readQueues: 1, writeQueues: 1 }];
+const queuesOn = (name: string, cluster = CLUSTER) => [
+  { group: groupKey(cluster, groupName(name)), readQueues: 1, writeQueues: 1 },
+];
 
 const declareKafka = (name: string, cluster = CLUSTER): Command => ({
   type: 'externalCluster.set',
-  external: { key: groupKey(cluster, groupName(name)), kind: 'kafka', addresses: [{ idc: IDC_A, address: `${name}:9092` }] },
+  external: {
+    key: groupKey(cluster, groupName(name)),
+    kind: 'kafka',
+    addresses: [{ idc: IDC_A, address: `${name}:9092` }],
+  },
   ...AUTHOR,
 });
 
@@ -45,7 +51,13 @@ class World {
   #nowMs = 0;
 
   constructor(level = FEATURE_LEVEL) {
-    this.ledger = new Ledger().accept(bootstrap, { type: 'tier.raiseLevel', level }, declareKafka('old'), declareKafka('new'), declareTopic());
+    this.ledger = new Ledger().accept(
+      bootstrap,
+      { type: 'tier.raiseLevel', level },
+      declareKafka('old'),
+      declareKafka('new'),
+      declareTopic(),
+    );
     const nodeApi = { state: () => this.ledger.store };
     this.#watch = new ClosingWatch({
       node: {
@@ -104,7 +116,8 @@ class World {
   move(target: string, phase?: 'draining' | 'finished'): this {
     this.ledger.accept({ type: 'queueChange.begin', ...NAMED, to: queuesOn(target), ...AUTHOR });
     const sinceIndex = this.topic.change?.sinceIndex ?? 0;
-    if (phase !== undefined) this.ledger.accept({ type: 'queueChange.advance', ...NAMED, sinceIndex, to: phase, wallMs: 0 });
+    if (phase !== undefined)
+      this.ledger.accept({ type: 'queueChange.advance', ...NAMED, sinceIndex, to: phase, wallMs: 0 });
     return this;
   }
 }
@@ -165,7 +178,9 @@ test('a move back leaves the topic open, and its abort closes the topic without 
   world.ledger.accept({ type: 'queueChange.abort', ...NAMED, ...AUTHOR });
   assert.equal(await world.after(), 'closed');
   assert.deepEqual(world.topic.leftClusters, [{ external: `${CLUSTER}/old`, isClosed: true }]);
-  assert.deepEqual(world.move('old', 'finished').topic.leftClusters, [{ external: `${CLUSTER}/new`, isClosed: true }]);
+  assert.deepEqual(world.move('old', 'finished').topic.leftClusters, [
+    { external: `${CLUSTER}/new`, isClosed: true },
+  ]);
 });
 
 test('an old topic that another declaration uses is left open', async () => {

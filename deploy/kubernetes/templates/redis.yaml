@@ -83,6 +83,22 @@ spec:
             - { name: data, mountPath: /data }
             - { name: config, mountPath: /etc/redis }
             - { name: secrets, mountPath: /etc/pollux }
+        {{- if $redis.tls }}
+        - name: reload-certificate
+          image: {{ quote $redis.image }}
+          {{ include "pollux.confined" $ }}
+          # The script is not in the ConfigMap, from which a rollback of the chart would take it while this pod runs.
+          command:
+            - sh
+            - -c
+            - |
+              {{- $.Files.Get "files/reload-certificate.sh" | trim | nindent 14 }}
+            - reload-certificate
+          args: [{{ $redis.program }}-cli, "6379", /etc/pollux, "10"]
+          # The requests equal the limits, so that this container does not lower the pod's class of service.
+          resources: { requests: { cpu: 20m, memory: 32Mi }, limits: { cpu: 20m, memory: 32Mi } }
+          volumeMounts: [{ name: secrets, mountPath: /etc/pollux }]
+        {{- end }}
       volumes:
         - { name: config, emptyDir: {} }
         - name: template

@@ -101,6 +101,7 @@ export async function replicaHealth(cluster: Cluster, declared: readonly Topic[]
   const missing = names.filter(isMissing);
   const planned = missing.length === 0 ? accepted(null) : await replicasOfNewTopic(cluster, metadata);
   return {
+    brokers: metadata.brokers.map(({ address }) => address),
     problems: replicaProblems(metadata),
     waiting: planned.ok ? [] : [`Not created yet: ${named(missing)}. ${planned.refusal.message}`],
     // Kafka creates its internal offsets topic only when the first consumer group appears, so the topic may be missing.

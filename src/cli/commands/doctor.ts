@@ -44,7 +44,12 @@ const ALERTS_OF: Readonly<Record<string, readonly string[]>> = {
   configuration: ['steeringSecretDiffers', 'configurationDiffers'],
   clocks: ['nodeClockDiffers', 'clockDiffers'],
   disks: ['nodeDiskSlow'],
-  certificates: ['certificateExpires', 'certificateUnusable'],
+  certificates: [
+    'certificateExpires',
+    'certificateUnusable',
+    'serverCertificateExpires',
+    'serverCertificateExpired',
+  ],
   'broker settings': [
     'settingsDiffer',
     'bootsUnfenced',
@@ -123,6 +128,21 @@ function reachFindings({ node, unreached, examples }: NodeChecks): Finding[] {
   if (unreached === 0) return [];
   const named = firstNames(examples, examples.length, unreached);
   return [problem(`${node} does not reach ${named}. Start them, or open the firewall to this node.`)];
+}
+
+function unreadCertificates(nodes: readonly NodeChecks[]): Finding[] {
+  const [ofLeader] = nodes.flatMap(({ serverCertificates }) => serverCertificates ?? []);
+  if (ofLeader === undefined)
+    return [
+      advice(
+        'Not checked on Redis servers and brokers, because the leader is missing, is busy or runs an older release.',
+      ),
+    ];
+  const { unread, examples } = ofLeader;
+  const named = firstNames(examples, examples.length, unread);
+  return unread === 0
+    ? []
+    : [advice(`Not checked on ${named}, with which the leader has completed no recent TLS handshake.`)];
 }
 
 /** One finding for each gap, with the nodes that have it. */
@@ -217,9 +237,10 @@ function checksOf(
     passed,
     findings: [...alertFindings(status, name), ...findings, ...blindSpots({ status, nodes }, name)],
   });
-  // A node of an earlier release does not tell the others of its certificates.
+  // A node of an earlier release does not tell the others of its certificates, and the leader has just read
+  // the servers' certificates, perhaps before their alerts.
   const untold = nodes
-    .flatMap((one) => one.expiringCertificates)
+    .flatMap((one) => [...one.expiringCertificates, ...(one.serverCertificates?.problems ?? [])])
     .filter((text) => !status.alerts.some(({ message }) => message === text));
   const noBackups = nodes.some(({ machine }) => machine?.writesBackups)
     ? []
@@ -238,7 +259,11 @@ function checksOf(
     check('broker settings', 'none was found that breaks a promise'),
     ...hookChecks(nodes),
     check('loss of an IDC', 'every group recovers by itself, without loss', ofIdcs),
-    check('certificates', 'none is faulty or expires soon', untold.map(problem)),
+    check(
+      'certificates',
+      "none of the nodes' is faulty, and none of nodes, servers or brokers expires soon",
+      [...untold.map(problem), ...unreadCertificates(nodes)],
+    ),
     check('security', 'all ports enforce TLS, and all callers have to log in', gapFindings(nodes)),
     check('backups', 'scheduled, and none has failed', noBackups),
     check('alerts', 'no others'),

@@ -22,10 +22,15 @@ const RESTART_SHOWN_FOR_MS = 3_600_000;
 
 export const status: Complete = (command, register) =>
   register(
-    command.option(
-      '--check',
-      'act as a monitoring plugin: print one line, and exit with 0 (ok), 1 (warning), 2 (critical) or 3 (unknown)',
-    ).option('--ignore-owners', "judge the health without the alerts of applications' owners, such as backlogs"),
+    command
+      .option(
+        '--check',
+        'act as a monitoring plugin: print one line, and exit with 0 (ok), 1 (warning), 2 (critical) or 3 (unknown)',
+      )
+      .option(
+        '--ignore-owners',
+        "judge the health without the alerts of applications' owners, such as backlogs",
+      ),
     async ({ connection, paint, progress }, { options }) => {
       const asked = await progress.during('asking for the status', askForStatus(connection));
       const answer = options.ignoreOwners === true ? withoutOwners(asked) : asked;

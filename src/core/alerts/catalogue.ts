@@ -5,7 +5,7 @@
  */
 import { GROUPS_OF_SMALL_TIER } from '../primitives/console-limits.ts';
 import { OWNER_ALERTS } from './owner-alerts.ts';
-import { SAMPLING_MS, SERVER_CHECK_MS, STREAMS_CHECK_MS } from './recheck-times.ts';
+import { CERTIFICATES_CHECK_MS, SAMPLING_MS, SERVER_CHECK_MS, STREAMS_CHECK_MS } from './recheck-times.ts';
 import type { AlertCode } from './released.ts';
 import { SERVER_ALERTS } from './server-alerts.ts';
 import type { SubjectKind } from './subject.ts';
@@ -43,6 +43,9 @@ export type AlertEntry = {
 
 /** A new leader clears an alert of the previous leader, unless it raises the alert itself within this time. */
 export const RECHECK_MS = 15_000;
+
+const RENEW_AT_SERVER =
+  'Renew the certificate, and have each server that the alert names load it. Redis needs `CONFIG SET tls-cert-file` for that, even if the path is the same.';
 
 export const ALERTS = {
   idcLost: {
@@ -766,6 +769,25 @@ export const ALERTS = {
     meaning: 'A certificate of the node has 30 days or a fifth of its lifetime left, whichever is less',
     remedy: 'Renew the file that the alert names. No restart is needed.',
     page: 'guides/tls.md',
+  },
+  serverCertificateExpires: {
+    severity: 'warning',
+    subjects: ['group', 'brokerSet'],
+    meaning:
+      'The certificate that a Redis server or a broker presents has 30 days or a fifth of its lifetime left, whichever is less',
+    remedy: RENEW_AT_SERVER,
+    page: 'guides/tls.md#certificates-of-servers-and-brokers',
+    recheckMs: CERTIFICATES_CHECK_MS,
+  },
+  serverCertificateExpired: {
+    severity: 'critical',
+    impact: 'Clients cannot open new connections',
+    subjects: ['group', 'brokerSet'],
+    meaning:
+      'A Redis server or a broker presents an expired certificate, so clients, slaves and nodes cannot connect to it again',
+    remedy: RENEW_AT_SERVER,
+    page: 'guides/tls.md#certificates-of-servers-and-brokers',
+    recheckMs: CERTIFICATES_CHECK_MS,
   },
   certificateUnusable: {
     severity: 'warning',

@@ -11,3 +11,6 @@ export const SAMPLING_MS = 120_000;
  * visible only at one moment, such as a server's start, because a new leader cannot detect such a condition again.
  */
 export const UNTIL_CLEARED = Number.POSITIVE_INFINITY;
+
+/** A new leader's worker reads the certificates of 16 servers a second, and a tier can have thousands. */
+export const CERTIFICATES_CHECK_MS = 600_000;

@@ -58,7 +58,7 @@ async function rateLimitHooks(nodeApi: NodeApi): Promise<AnswerOf<'checks'>['rat
 
 export const checks = serve(
   ENDPOINTS.checks,
-  async ({ ports: { nodeApi, machine, nodeAlerts, securityGaps } }) => {
+  async ({ ports: { nodeApi, machine, nodeAlerts, securityGaps, governance } }) => {
     const { groups, brokerSets, registrations } = nodeApi.state();
     const ofGroups = [...groups.values()];
     const ofSets = [...brokerSets.values()];
@@ -75,6 +75,9 @@ export const checks = serve(
       examples: unreached.slice(0, EXAMPLES).map(({ text }) => text),
       ...(registrations.size > 0 && { rateLimitHooks: await rateLimitHooks(nodeApi) }),
       securityGaps: securityGaps?.() ?? [],
+      ...(nodeApi.status().role === 'leader' && {
+        serverCertificates: await governance.serverCertificates(),
+      }),
       expiringCertificates: nodeAlerts().flatMap(({ name, message, subject }) =>
         name === 'certificateExpires' && subject.node === nodeApi.status().node ? message : [],
       ),

@@ -4,6 +4,7 @@ import type { IdcAnswer } from '../../contract/drills.ts';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { NodeAnswer, RecoveryAnswer, ServerAnswer, StatusAnswer } from '../../contract/status.ts';
 import { lostIdcsIn } from '../../core/alerts/consequences.ts';
+import { applicationOfAlerts } from '../../core/applications/alert-owners.ts';
 import type { EvidenceRow } from '../../core/detection/evidence.ts';
 import type { NodeApi } from '../../core/node/node-api.ts';
 import type { NodeHealth } from '../../core/node/node-health.ts';
@@ -28,7 +29,6 @@ import { withNeeds } from './progress-views.ts';
 import { newestRotationView } from './report-views.ts';
 import { drillSummaryView } from './site-moves.ts';
 import { stopView } from './stops.ts';
-import { applicationOfAlerts } from '../../core/applications/alert-owners.ts';
 
 /**
  * The most servers that the status lists. This keeps the answer within the size that clients accept, even in the
@@ -131,7 +131,9 @@ function* healthView({
   nodeApi,
   nodeAlerts,
   clock,
-}: HttpListenerPorts): Steps<Pick<StatusAnswer, 'health' | 'healthWithoutOwners' | 'servers' | 'alerts' | 'leftOut'>> {
+}: HttpListenerPorts): Steps<
+  Pick<StatusAnswer, 'health' | 'healthWithoutOwners' | 'servers' | 'alerts' | 'leftOut'>
+> {
   const rows = yield* healthOfServers(nodeApi);
   // Most servers share a rank, so sorting the ranks costs far less than sorting the servers.
   const byRank = new Map<number, ServerHealth[]>();
@@ -148,7 +150,9 @@ function* healthView({
   const ofOperators = all.filter((alert) => applicationOf(alert) === null);
   return {
     health: yield* judgeHealth(nodeApi, servers, ofNodes),
-    ...(ofOperators.length < all.length && { healthWithoutOwners: yield* judgeHealth(nodeApi, servers, ofNodes, ofOperators) }),
+    ...(ofOperators.length < all.length && {
+      healthWithoutOwners: yield* judgeHealth(nodeApi, servers, ofNodes, ofOperators),
+    }),
     servers: yield* mapInSteps(servers.slice(0, MOST_SERVERS), serverView),
     alerts,
     leftOut: {

@@ -4,11 +4,8 @@
  */
 import type { NodeFinding } from '../../core/node/node-health.ts';
 import { nodeName } from '../../core/primitives/identifiers.ts';
-import {
-  type CertificateSet,
-  checkCertificateSet,
-  type Relied,
-} from '../../net/outbound/certificate-check.ts';
+import { type CertificateSet, checkCertificateSet } from '../../net/outbound/certificate-check.ts';
+import { expiryText, validityOf } from '../../net/outbound/certificate-expiry.ts';
 import type { Configuration } from '../config.ts';
 import type { CertificateFiles } from '../config-schema.ts';
 import {
@@ -19,13 +16,6 @@ import {
   tlsSectionsOf,
 } from './certificate-check.ts';
 
-const WARNING_MS = 30 * 86_400_000;
-/**
- * The alert about expiry is raised only in this last fraction of a certificate's lifetime. Short-lived
- * certificates are renewed automatically, usually when a third of their lifetime is left, and should raise no
- * alert before that.
- */
-const WARNING_SHARE = 1 / 5;
 /**
  * How long renewed files may be unusable before an alert is raised. A renewal writes one file after the
  * other, so the certificate and its key may briefly not match.
@@ -34,14 +24,6 @@ const RENEWAL_MS = 5_000;
 
 export const CERTIFICATE_ALERTS = ['certificateExpires', 'certificateUnusable'] as const;
 type Texts = Record<(typeof CERTIFICATE_ALERTS)[number], readonly string[]>;
-
-function expiryText({ certificate: { validFrom, validTo } }: Relied, wallMs: number): string | null {
-  const beginsMs = Date.parse(validFrom);
-  const endsMs = Date.parse(validTo);
-  if (wallMs < beginsMs) return `is not valid before ${new Date(beginsMs).toISOString()}`;
-  if (endsMs - wallMs > Math.min(WARNING_MS, WARNING_SHARE * (endsMs - beginsMs))) return null;
-  return `${wallMs < endsMs ? 'expires' : 'has expired'} at ${new Date(endsMs).toISOString()}`;
-}
 
 function watchSection(
   configuration: Configuration,
@@ -76,7 +58,9 @@ function watchSection(
     if (problem === null) fittedMs = performance.now();
     const isRefused = problem !== null && performance.now() - fittedMs >= RENEWAL_MS;
     return {
-      certificateExpires: judged.relied.flatMap((one) => said(one.file, expiryText(one, wallMs))),
+      certificateExpires: judged.relied.flatMap((one) =>
+        said(one.file, expiryText(validityOf(one.certificate), wallMs)),
+      ),
       certificateUnusable: [
         ...(isRefused
           ? [

@@ -11,7 +11,7 @@ export type CertificateSet = { readonly ca?: Pem; readonly cert?: Pem; readonly 
 
 /** The object identifiers of the extended key usages. */
 const USES = { serverAuth: '1.3.6.1.5.5.7.3.1', clientAuth: '1.3.6.1.5.5.7.3.2' } as const;
-const LONGEST_CHAIN = 8;
+export const LONGEST_CHAIN = 8;
 const CERTIFICATE_START = /(?=-----BEGIN (?:TRUSTED |X509 )?CERTIFICATE)/;
 
 export type Demands = {

@@ -3,6 +3,7 @@
  * state and forwards bytes.
  */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Worker } from 'node:worker_threads';
 import type { HostCalls, StreamsTask } from '../../brokers/host.ts';
 import { type Catalog, catalogOf } from '../../brokers/streams/catalog.ts';
@@ -34,7 +35,7 @@ import {
   recordedBrokersOf,
   setTaskOf,
 } from '../../core/topics/tasks.ts';
-import type { GovernancePort, ViewAnswer, ViewQuery, Views } from '../governance-port.ts';
+import type { GovernancePort, ServerCertificates, ViewAnswer, ViewQuery, Views } from '../governance-port.ts';
 import type { AlertContext, NodeCalls, WatchedSet } from '../ports.ts';
 import { inspectionCalls } from './inspection.ts';
 import { messageCalls } from './messages.ts';
@@ -54,13 +55,15 @@ import { writeStopCalls } from './write-stops.ts';
 const WATCH_EVERY_MS = 1_000;
 /**
  * How long a new leader of a tier without topics waits before it starts the worker. A tier without topics needs the
- * worker only to look for undeclared Streams. That can wait until a failover that came with this leader's election is
- * over.
+ * worker only to look for undeclared Streams and at certificates. That can wait until a failover that came with this
+ * leader's election is over.
  */
 const CACHES_ONLY_AFTER_MS = 30_000;
 /** A worker that should run, and has not ticked for this long, raises an alert. */
 const STOPPED_AFTER_MS = 30_000;
 
+/** A worker that is starting or stuck must not make `pollux doctor` time out. */
+const CERTIFICATES_WAIT_MS = 3_000;
 /** The requests that have an effect outside the node. */
 const CHANGING_VIEWS: ReadonlySet<keyof Views> = new Set([
   'messageSend',
@@ -76,6 +79,8 @@ const CHANGING_VIEWS: ReadonlySet<keyof Views> = new Set([
 export type GovernancePorts = OperatorAlerts & {
   readonly nodeApi: NodeSide['nodeApi'];
   readonly clock: ClockPort;
+  /** Whether the node's configuration has TLS for Redis servers. */
+  readonly hasRedisTls?: boolean;
   readonly spawn: () => Worker;
   readonly isConnected: (node: NodeName) => boolean;
   readonly send: NodeCalls['send'];
@@ -132,6 +137,12 @@ export class Governance implements GovernancePort {
       raisedIds: (names) => this.#raisedIds(names),
       watchedSets: () => this.#watchedSets(),
       controlledBrokers: () => controlledBrokersOf(nodeApi.state()),
+      registeredBrokers: () =>
+        [...nodeApi.state().registrations.values()].map(({ cluster, name, address }) => ({
+          cluster,
+          name,
+          address,
+        })),
       mirror: (known) => mirror.next(known),
       report: (request) => nodeApi.submit(request),
       ticked: () => {
@@ -154,6 +165,25 @@ export class Governance implements GovernancePort {
     });
     // The calls between the threads cannot be generic, so the answer's type is restored here.
     return answer as Promise<Result<ViewAnswer<Name>>>;
+  }
+
+  async serverCertificates(): Promise<ServerCertificates | null> {
+    const { registrations, externalClusters } = this.#ports.nodeApi.state();
+    // Do not start the worker for a tier that has no certificate to read.
+    if (registrations.size + externalClusters.size === 0 && !this.#hasTlsGroups())
+      return { problems: [], unread: 0, examples: [] };
+    const answer = await Promise.race([
+      this.view('serverCertificates', null),
+      sleep(CERTIFICATES_WAIT_MS, null, { ref: false }),
+    ]);
+    return answer?.ok ? answer.value : null;
+  }
+
+  #hasTlsGroups(): boolean {
+    const { nodeApi, hasRedisTls } = this.#ports;
+    return [...nodeApi.state().groups.values()].some(
+      ({ kind, access }) => kind === 'redis' && Boolean(access?.tls ?? hasRedisTls),
+    );
   }
 
   backlogs(query: BacklogQuery): Promise<Result<BacklogPage>> {
@@ -240,10 +270,11 @@ export class Governance implements GovernancePort {
     const { namedSets, topics, applications, externalClusters, groups } = state;
     this.#ledMs = this.#leads() ? this.#ledMs + WATCH_EVERY_MS : 0;
     const hasTopics = namedSets.size + topics.size + applications.size + externalClusters.size > 0;
-    const scansCaches = () =>
-      this.#ledMs >= CACHES_ONLY_AFTER_MS && [...groups.keys()].some((key) => isManagedRedis(state, key));
+    const watchesCaches = () =>
+      this.#ledMs >= CACHES_ONLY_AFTER_MS &&
+      ([...groups.keys()].some((key) => isManagedRedis(state, key)) || this.#hasTlsGroups());
     // Any node may have to call the operators' webhook.
-    const isNeeded = this.#ports.tellsOperators || (this.#leads() && (hasTopics || scansCaches()));
+    const isNeeded = this.#ports.tellsOperators || (this.#leads() && (hasTopics || watchesCaches()));
     if (isNeeded) this.#worker.started();
     if (this.#leads()) this.#remind();
     this.#silentMs = isNeeded || this.#worker.isRunning ? this.#silentMs + WATCH_EVERY_MS : 0;

@@ -19,7 +19,10 @@ async function readBack(held: number, after: number, closedTopics: readonly obje
     before: { closedTopics },
     wallMs: 7,
   };
-  const read = await readPermissionsBack(master, inputs as unknown as Parameters<typeof readPermissionsBack>[1]);
+  const read = await readPermissionsBack(
+    master,
+    inputs as unknown as Parameters<typeof readPermissionsBack>[1],
+  );
   assert.ok(read.ok);
   return read.value;
 }

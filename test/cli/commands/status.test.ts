@@ -190,6 +190,16 @@ test('--check prints one line, and ends as a monitoring plugin does', async () =
   assert.deepEqual([nobody.exit, nobody.stdout], [3, 'UNKNOWN - no node gave its status\n']);
 });
 
+test("--ignore-owners judges the tier without its owners' alerts, if it has any", async () => {
+  const owned = { ...status, healthWithoutOwners: { level: 'ok', reasons: [] } };
+  const exitOf = async (answer: object, ...options: string[]) =>
+    (await runAgainst(() => json(answer), ['status', '--check', ...options])).exit;
+  assert.deepEqual(
+    [await exitOf(owned), await exitOf(owned, '--ignore-owners'), await exitOf(status, '--ignore-owners')],
+    [1, 0, 1],
+  );
+});
+
 async function answerAmong(...answers: readonly FakeAnswer[]): Promise<StatusAnswer> {
   const nodes = await Promise.all(answers.map((answer) => startFakeNode(() => answer)));
   const env = { POLLUX_NODES: nodes.map(({ url }) => url).join() };

@@ -14,7 +14,7 @@ test('a record gets no bitmap while the tier can roll back to 0.4.0', () => {
 });
 
 test('concurrent requests on RocketMQ are united, also when both have found the former record void', () => {
-  const ledger = new Ledger().accept(bootstrap, { type: 'tier.raiseLevel', level: SETTLED_OFFSETS_LEVEL });
+  const ledger = new Ledger().accept(bootstrap);
   const named = { set: BROKER_A, consumerGroup: 'billing' };
   const add = (offset: number, lastStoredWallMs: number, voidWallMs: number | null) =>
     ledger.accept({

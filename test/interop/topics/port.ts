@@ -210,6 +210,7 @@ async function stopsWrites(subject: Subject): Promise<void> {
 }
 
 async function findsReopening({
+  ground,
   stock,
   topic,
   run,
@@ -224,6 +225,11 @@ async function findsReopening({
   // Reopen the topic periodically, as a tool that manages the brokers does. The leader's first check only closes it.
   const stopReopening = repeated(() => stock.reopen(topic), 5_000);
   await ownerHears('topicNotClosed', /reopened at .* closed it again/).finally(stopReopening);
+  const { health, healthWithoutOwners } = taken(await ground.redis.admin.call('status', {}), 'the status');
+  assert.deepEqual(
+    [health, healthWithoutOwners].map((one) => one?.reasons.join().includes('writesStopped')),
+    [true, false],
+  );
   await run(`topic resume-writes ${topic}`);
   await eventually('the alert ends with the stop', async () => (await alert('topicNotClosed')) === undefined);
 }

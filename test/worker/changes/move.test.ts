@@ -52,9 +52,7 @@ class FakeBroker {
 
   async setWritable(_side: Side, isWritable: boolean) {
     if (!this.isDown) this.isWritable = isWritable;
-    return this.failsToClose && !isWritable
-      ? refused('timedOut', 'One broker is silent.')
-      : this.#answer({});
+    return this.failsToClose && !isWritable ? refused('timedOut', 'One broker is silent.') : this.#answer({});
   }
 
   async remainder(side: Side, upTo?: EndOffsets, delayedUpTo?: DelayLevelEnds) {

@@ -98,12 +98,12 @@ const readFetched = (reader: Reader) => ({
 type FetchApi = API<Parameters<KafkaLibrary['fetchV13']['createRequest']>, ReturnType<typeof readFetched>>;
 
 /** The `Fetch` request with a decoder that leaves the batches as bytes. The library would decompress them without a limit. */
-export const fetchBatches = ({ createAPI, fetchV13: { api, createRequest } }: KafkaLibrary): { api: FetchApi } => ({
-  api: createAPI(
-    api.key,
-    api.version,
-    createRequest,
-    (_correlationId, _key, _version, reader) => readFetched(reader),
+export const fetchBatches = ({
+  createAPI,
+  fetchV13: { api, createRequest },
+}: KafkaLibrary): { api: FetchApi } => ({
+  api: createAPI(api.key, api.version, createRequest, (_correlationId, _key, _version, reader) =>
+    readFetched(reader),
   ),
 });
 
