@@ -24,6 +24,8 @@ export type TailOrder = { readonly last: number; readonly after: readonly string
 export type QueueTail = {
   readonly messages: Omit<TailPage['messages'][number], 'group' | 'queue'>[];
   readonly next: string;
+  /** Says which messages before `next` were passed over, and why. */
+  readonly skipped?: string | undefined;
 };
 
 export const countPerQueue = ({ last, after }: TailOrder, queues: number): number =>

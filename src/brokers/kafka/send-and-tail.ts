@@ -14,7 +14,7 @@ import { causeOf } from './client/library.ts';
 import { hashOfKey, produce } from './client/partitions.ts';
 import { recordOf } from './client/records.ts';
 import { lifeOf } from './search.ts';
-import { openLog } from './topic-log.ts';
+import { openLog, readOrSkip } from './topic-log.ts';
 
 export async function send(
   { client, place }: AtPlace,
@@ -41,11 +41,11 @@ export async function tail(at: AtPlace, order: TailOrder): Promise<Result<QueueT
   const oldests = await log.offsetsAt('earliest');
   const extents = (await log.offsetsAt('now')).map((end, queue) => ({ oldest: oldests[queue] ?? 0, end }));
   return tailByOffsets(order, extents, async (queue, from, until) => {
-    const { records, next } = await log.read(queue, from, EXTERNAL_LIMITS.kafkaFetchBytes);
+    const { records, next, skipped } = await readOrSkip(log, queue, from, EXTERNAL_LIMITS.kafkaFetchBytes);
     const messages = records.slice(0, until - from).map((record) => {
       const { id, content } = lifeOf(at, queue, record);
       return { id, wallMs: record.wallMs, ...content };
     });
-    return accepted({ messages, next: String(records[messages.length]?.offset ?? next) });
+    return accepted({ messages, next: String(records[messages.length]?.offset ?? next), skipped });
   });
 }

@@ -66,6 +66,8 @@ export async function tail(
       const { kind, group } = place;
       const queues = await brokerOf(kind).tail(place, { last, after: positions.get(group) });
       if (!queues.ok) return void problems.push(queues.refusal);
+      for (const { skipped } of queues.value)
+        if (skipped !== undefined) problems.push({ code: 'limitReached', message: skipped });
       positions.set(
         group,
         queues.value.map(({ next }) => next),

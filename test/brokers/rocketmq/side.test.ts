@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import type { BrokerHost } from '../../../src/brokers/host.ts';
-import { remainder, type SetKeeper, setWritable } from '../../../src/brokers/rocketmq/side.ts';
-import { accepted } from '../../../src/core/primitives/refusal.ts';
+import { keepClosed, remainder, type SetKeeper, setWritable } from '../../../src/brokers/rocketmq/side.ts';
+import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
+import type { Closing } from '../../../src/core/topics/closings.ts';
 import type { DelayLevelEnds, Side } from '../../../src/core/topics/sides.ts';
 import { ADMIN_REQUEST } from '../../../src/rocketmq/wire/codes.ts';
 import { eventually } from '../../support/eventually.ts';
@@ -64,4 +65,14 @@ test('a topic is not closed until a slave that refuses the request has copied th
   assert.equal(hasEnded, false);
   slave.topics.set('orders', master.topics.get('orders') ?? PLAIN);
   assert.ok((await closing).ok);
+});
+
+test('the old topic of a finished move is closed again, but not created again', async (t) => {
+  const { master, host } = await brokerSet(t);
+  const keeper: SetKeeper = { reconcile: assert.fail, lastResult: () => refused('stale', 'No result yet.') };
+  const closing = { reason: 'left', side: { ...OLD_SIDE, change: undefined } } as Closing;
+  assert.deepEqual(await keepClosed(host, keeper, closing), accepted({ found: 'open' }));
+  assert.deepEqual(await keepClosed(host, keeper, closing), accepted({ found: 'closed' }));
+  master.topics.delete('orders');
+  assert.deepEqual(await keepClosed(host, keeper, closing), accepted({ found: 'deleted' }));
 });

@@ -285,6 +285,21 @@ async function keepsBytes(subject: Subject): Promise<void> {
   );
 }
 
+/** RocketMQ's stock producer compresses a body of more than 4 KiB. */
+async function readsLargeBody({ stock, topic, declare, backlogIs, consuming }: Subject): Promise<void> {
+  const body = Buffer.alloc(10_000, 'order');
+  await declare();
+  await backlogIs(0);
+  await stock.writeBytes(topic, body);
+  await consuming(
+    () => false,
+    async (got) => {
+      await eventually('the SDK reads the message', async () => got.length > 0);
+      assert.deepEqual(got[0]?.body, body);
+    },
+  );
+}
+
 async function findsOvershoot(subject: Subject): Promise<void> {
   const { stock, topic, flow, ownerHears, run, alert } = subject;
   await withThree(subject);
@@ -415,6 +430,7 @@ export const PORT_CASES: Readonly<
   undone: ['a stop that somebody undoes at the brokers reaches the owner', findsReopening],
   typed: ['a typed message reaches stock consumers, and a tail shows theirs', sendsAndTails],
   bytes: ['bytes stay bytes through a dead letter and its resend', keepsBytes],
+  packed: ['a body that its producer has compressed reaches the handler as it was sent', readsLargeBody],
   beyond: ['an offset beyond the end reaches the owner', findsOvershoot],
   wiped: ['the deletion of unread messages reaches the owner', findsDeletion],
   grown: ['more queues than declared reach the owner, with the command that helps', findsMoreQueues],

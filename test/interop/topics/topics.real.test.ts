@@ -49,6 +49,8 @@ function testPort(shared: SharedSetUp<Ground>): void {
       for (const kind of KINDS) {
         // A position in a Stream is no number, so it cannot be beyond the end.
         if (name === 'beyond' && kind === 'streams') continue;
+        // The test `history` reads Kafka's compressed batches.
+        if (name === 'packed' && kind !== 'rocketmq') continue;
         if (needsCalm(name, kind) !== isCalm) continue;
         test(`${name}-${kind}: ${what}`, async () => {
           const { ground, stocks } = await proxied.get();

@@ -45,6 +45,11 @@ async function passesLargeBatch({ ground, admin, topic, java, flowIs, find }: St
   const { keys, notes } = await find({ text: 'small' });
   assert.deepEqual(keys, ['small']);
   assert.match(notes, /does not read the batch at offsets 0 to 64/);
+  const tail = async (body: object) =>
+    taken(await admin.call('messageTail', { parameters: { topic }, body }), 'the tail');
+  const { problems, next } = await tail({ last: 10 });
+  assert.match(String(problems[0]?.message), /offsets 0 to 64/);
+  assert.equal((await tail({ after: next })).messages[0]?.key, 'small');
 }
 
 export const INTERFERENCE_CASES: Cases = {
@@ -54,5 +59,9 @@ export const INTERFERENCE_CASES: Cases = {
     opensOnlyOwnDenial,
   ],
   reopened: ['the old topic of a move is closed again, until it is deleted', 1, staysClosedAfterMove],
-  inflated: ['a batch that is too large counts as backlog, and a search passes it', 1, passesLargeBatch],
+  inflated: [
+    'a batch that is too large counts as backlog, and a search and a tail pass it',
+    1,
+    passesLargeBatch,
+  ],
 };
