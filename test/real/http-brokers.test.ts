@@ -1,11 +1,13 @@
 /** Brokers of another kind, which register themselves: controlled by nothing but the answers to their heartbeats. */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
+import { alertListAnswerSchema } from '../../src/contract/alerts.ts';
 import type { GroupDetail } from '../../src/contract/groups.ts';
 import type { HistoryRecordAnswer } from '../../src/contract/history.ts';
 import { eventually } from '../support/eventually.ts';
 import { isWhole } from '../support/ground.ts';
 import { HttpBroker } from '../support/http-broker.ts';
+import { long } from '../support/long.ts';
 import { startTier, type Tier } from '../support/tier.ts';
 
 const GROUP = 'queues-a';
@@ -110,5 +112,27 @@ test('a planned move that this kind of broker cannot make is refused', async () 
   const slave = brokers.find(({ role }) => role === 'slave');
   const answer = await tier.call('POST', `/v1/groups/${GROUP}/switchover`, { to: slave?.id });
   assert.ok(answer.status >= 400, JSON.stringify(answer.body));
+  await whole(3);
+});
+
+test('slaves behind a narrow line count as missing: `block` pages, and `degrade` goes on without them', long('operations'), async (t) => {
+  const setOnShortage = async (onShortage: string): Promise<void> => {
+    const answer = await tier.call('PATCH', `/v1/groups/${GROUP}`, { onShortage });
+    assert.equal(answer.status, 200, JSON.stringify(answer.body));
+  };
+  const groupAlertIs = (expected: string) =>
+    eventually(`the group's only alert is ${expected}`, async () => {
+      const { alerts } = alertListAnswerSchema.parse((await tier.call('GET', '/v1/alerts')).body);
+      assert.deepEqual(alerts.filter(({ subject }) => subject?.kind === 'group').map(({ name }) => name), [expected]);
+      return true;
+    });
+  await setOnShortage('block');
+  for (const broker of brokers) broker.isBehindNarrowLine = true;
+  const writing = setInterval(() => masters()[0]?.write(1_000n), 100);
+  t.after(() => clearInterval(writing));
+  await groupAlertIs('shortage');
+  await setOnShortage('degrade');
+  await groupAlertIs('degraded');
+  for (const broker of brokers) broker.isBehindNarrowLine = false;
   await whole(3);
 });

@@ -27,7 +27,7 @@ test("a follower repeats the leader's unanswered page, and the last node pages b
   receiver.answer.status = 204;
   const copy = await eventually('another node calls', () => callsOf('shortage', 'alert.raised')[1] ?? null);
   assert.deepEqual([copy.id, copy.body], [first.id, first.body]);
-  assert.match(String(copy.data['message']), /^default\/orders: Clients cannot write\. /);
+  assert.match(String(copy.data['message']), /^Clients of default\/orders /);
 
   const leader = await tier.leader();
   const others = tier.nodes.filter((node) => node !== leader);

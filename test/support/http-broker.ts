@@ -30,6 +30,8 @@ export class HttpBroker {
   #offset = 0n;
   #beats: Promise<unknown> | null = null;
   #beating = false;
+  /** Behind a narrow line, it copies one byte for each heartbeat. */
+  isBehindNarrowLine = false;
   /** Every role it was told, with the epoch, in order. */
   readonly told: string[] = [];
 
@@ -141,7 +143,7 @@ export class HttpBroker {
     if (master === null) return;
     this.#lineage = master.#lineage;
     this.#second = master.#second;
-    this.#offset = master.#offset;
+    this.#offset = this.isBehindNarrowLine && this.#offset < master.#offset ? this.#offset + 1n : master.#offset;
   }
 
   #report(): object {

@@ -11,12 +11,15 @@ export function impactOf(name: string): string | null {
   return entry?.impact ?? (entry?.stopsWrites ? 'Clients cannot write' : null);
 }
 
+/** The openings of messages that name their group and their impact themselves, often more exactly than the catalogue. */
+const SAYS_IMPACT = /^(Clients |New clients |(Group|Broker set) \S+ takes no writes)/;
+
 export function pageText(
   { name, message }: Pick<Alert, 'name' | 'message'>,
   about: string | undefined,
 ): string {
   const impact = impactOf(name);
-  if (impact === null) return message;
+  if (impact === null || SAYS_IMPACT.test(message)) return message;
   return about === undefined ? `${impact}. ${message}` : `${about}: ${impact}. ${message}`;
 }
 

@@ -19,8 +19,8 @@ export const STANDBY_LIMITS = {
   notUrgentMs: 16_000,
   /** A node pages after this time without a majority. An election or a node's restart takes less. */
   withoutMajorityMs: 10_000,
-  /** A node pages for a critical alert that the leader has not queued this long after it was due. */
-  unqueuedMs: 10_000,
+  /** A node pages for a critical alert that the leader has not queued after this time. The leader may withhold one for 12 s. */
+  unqueuedMs: 15_000,
   /** A node that has just caught up cannot know why the leader withholds an alert, and trusts it for this time. */
   caughtUpMs: 30_000,
   /** The most pages about unqueued alerts that a node keeps open. */

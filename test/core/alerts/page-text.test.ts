@@ -14,3 +14,8 @@ test('every page names its group and the impact on clients before the cause, and
 test('a text that is too long keeps its beginning and its command, and no half character', () => {
   assert.equal(abridged(`Writes stop${'😀'.repeat(50)}pollux show`, 25), 'Writes stop…pollux show');
 });
+
+test('a message that begins with its impact does not get it twice', () => {
+  const message = 'New clients cannot connect to main/orders: its master is full.';
+  assert.equal(pageText({ name: 'takesNoWrites', message }, 'main/orders'), message);
+});

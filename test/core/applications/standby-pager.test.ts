@@ -103,7 +103,7 @@ test('a critical alert that the leader does not queue is paged and cleared all t
   tier.leaderQueues = false;
   tier.reachReceiver = ['b', 'w'];
   tier.alerts = [full];
-  assert.deepEqual(tier.run(20), ['b raised masterFull', 'w raised masterFull']);
+  assert.deepEqual(tier.run(25), ['b raised masterFull', 'w raised masterFull']);
   assert.equal(tier.keys.size, 1);
   tier.alerts = [];
   assert.deepEqual(tier.run(20), ['b cleared masterFull', 'w cleared masterFull']);
