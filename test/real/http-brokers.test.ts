@@ -115,24 +115,31 @@ test('a planned move that this kind of broker cannot make is refused', async () 
   await whole(3);
 });
 
-test('slaves behind a narrow line count as missing: `block` pages, and `degrade` goes on without them', long('operations'), async (t) => {
-  const setOnShortage = async (onShortage: string): Promise<void> => {
-    const answer = await tier.call('PATCH', `/v1/groups/${GROUP}`, { onShortage });
-    assert.equal(answer.status, 200, JSON.stringify(answer.body));
-  };
-  const groupAlertIs = (expected: string) =>
-    eventually(`the group's only alert is ${expected}`, async () => {
-      const { alerts } = alertListAnswerSchema.parse((await tier.call('GET', '/v1/alerts')).body);
-      assert.deepEqual(alerts.filter(({ subject }) => subject?.kind === 'group').map(({ name }) => name), [expected]);
-      return true;
-    });
-  await setOnShortage('block');
-  for (const broker of brokers) broker.isBehindNarrowLine = true;
-  const writing = setInterval(() => masters()[0]?.write(1_000n), 100);
-  t.after(() => clearInterval(writing));
-  await groupAlertIs('shortage');
-  await setOnShortage('degrade');
-  await groupAlertIs('degraded');
-  for (const broker of brokers) broker.isBehindNarrowLine = false;
-  await whole(3);
-});
+test(
+  'slaves behind a narrow line count as missing: `block` pages, and `degrade` goes on without them',
+  long('operations'),
+  async (t) => {
+    const setOnShortage = async (onShortage: string): Promise<void> => {
+      const answer = await tier.call('PATCH', `/v1/groups/${GROUP}`, { onShortage });
+      assert.equal(answer.status, 200, JSON.stringify(answer.body));
+    };
+    const groupAlertIs = (expected: string) =>
+      eventually(`the group's only alert is ${expected}`, async () => {
+        const { alerts } = alertListAnswerSchema.parse((await tier.call('GET', '/v1/alerts')).body);
+        assert.deepEqual(
+          alerts.filter(({ subject }) => subject?.kind === 'group').map(({ name }) => name),
+          [expected],
+        );
+        return true;
+      });
+    await setOnShortage('block');
+    for (const broker of brokers) broker.isBehindNarrowLine = true;
+    const writing = setInterval(() => masters()[0]?.write(1_000n), 100);
+    t.after(() => clearInterval(writing));
+    await groupAlertIs('shortage');
+    await setOnShortage('degrade');
+    await groupAlertIs('degraded');
+    for (const broker of brokers) broker.isBehindNarrowLine = false;
+    await whole(3);
+  },
+);

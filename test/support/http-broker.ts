@@ -143,7 +143,8 @@ export class HttpBroker {
     if (master === null) return;
     this.#lineage = master.#lineage;
     this.#second = master.#second;
-    this.#offset = this.isBehindNarrowLine && this.#offset < master.#offset ? this.#offset + 1n : master.#offset;
+    this.#offset =
+      this.isBehindNarrowLine && this.#offset < master.#offset ? this.#offset + 1n : master.#offset;
   }
 
   #report(): object {

@@ -231,6 +231,13 @@ groups:
             Start the stopped nodes with their existing data directories. If all nodes are running, check the network
             between their peer ports.
 
+      - alert: PolluxTierReplaced
+        expr: 'max by (job) (pollux_alert{name="tierReplaced"})'
+        labels: { severity: critical }
+        annotations:
+          summary: "Clients of some nodes of {{ $labels.job }} find no master: a recovery or a restore has replaced their tier."
+          description: "Stop these nodes, move their data directories away, and add them to the new tier with `pollux member add`."
+
       - alert: PolluxOneSiteOnly
         expr: 'max by (job) (pollux_alert{name="oneSiteOnly"})'
         for: 1m

@@ -327,6 +327,7 @@ export const ALERTS = {
   },
   secondController: {
     severity: 'critical',
+    impact: 'Clients can lose messages',
     subjects: ['brokerSet'],
     meaning: 'A broker obeys a tier that was recovered or restored later, so the set may have two masters',
     remedy:
@@ -712,6 +713,7 @@ export const ALERTS = {
   },
   tierReplaced: {
     severity: 'critical',
+    impact: 'Clients of this node find no master',
     subjects: ['node'],
     meaning:
       "A recovery or a restore has replaced the node's tier, so the node manages nothing and names no master",

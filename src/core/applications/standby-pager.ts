@@ -86,7 +86,7 @@ export class StandbyPager {
     this.#currentSinceMs = isCurrent ? Math.min(this.#currentSinceMs, now.monotonicMs) : Infinity;
     if (isolation !== undefined) this.#pageForIsolation(pageText(isolation, undefined), view.lastIndex, now);
     const replaced = view.nodeAlerts.find((alert) => isNamed(alert, 'tierReplaced'));
-    if (replaced !== undefined) this.#pageForReplacement(replaced.message, now);
+    if (replaced !== undefined) this.#pageForReplacement(pageText(replaced, undefined), now);
     if (isCurrent) {
       this.#withoutMajoritySinceMs = Infinity;
       this.#reviewOwnPages(view, now);

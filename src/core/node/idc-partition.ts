@@ -16,7 +16,7 @@ import { stateOfIdc } from '../state/site-moves/drill-queries.ts';
 import type { MetadataState } from '../state/state.ts';
 import type { HealthViews } from './lost-idcs.ts';
 import type { NodeHealth } from './node-health.ts';
-import { SERVER_KINDS, type ServerKind, serverReach } from './server-reach.ts';
+import { type Reach, SERVER_KINDS, type ServerKind, serverReach } from './server-reach.ts';
 
 const CHECK_EVERY_MS = 1_000;
 /** A pair's score rises with each check that finds it cut, and falls with each other. So one stray answer clears nothing. */
@@ -45,6 +45,24 @@ function partitionMessage({ groups, brokerSets }: MetadataState, [one, other]: P
     ...cutOff(other, one),
     'Repair the line between the IDCs; if it is up, check its load and its MTU. Restart nothing.',
   ].join(' ');
+}
+
+/** The IDCs with a running server that the other IDC's nodes do not reach. Null if any server is reached across the line. */
+function unreachedIdcs(
+  servers: Iterable<Reach>,
+  pair: Pair,
+  running: readonly NodeHealth[],
+): Set<SiteName> | null {
+  const unreached = new Set<SiteName>();
+  for (const { site, byNode } of servers) {
+    if (site === null || !pair.includes(site)) continue;
+    const across = running.flatMap((one) => (one.site === site ? [] : (byNode.get(one.node) ?? [])));
+    if (across.includes(true)) return null;
+    // If this node gets no reports from the server's own IDC, it has to assume that the server runs.
+    const hasLocalReport = running.some((one) => one.site === site && byNode.has(one.node));
+    if (across.length > 0 && (!hasLocalReport || [...byNode.values()].includes(true))) unreached.add(site);
+  }
+  return unreached;
 }
 
 export class IdcPartitionWatch {
@@ -89,8 +107,9 @@ export class IdcPartitionWatch {
     const areNodesCut = running.some(({ site, unheard }) =>
       running.some((other) => other.site !== site && unheard.includes(other.node)),
     );
+    const servers = serverReach(this.#context, this.#views.figures(now), now);
     const cutKinds = SERVER_KINDS.filter((kind) => {
-      const unreached = this.#unreachedIdcs(kind, pair, running, now);
+      const unreached = unreachedIdcs(servers[kind], pair, running);
       if (unreached === null) watch.crossed.add(kind);
       if (unreached === null || !(isRaised || watch.crossed.has(kind))) return false;
       // One node's own fault must not page, so a second sign is needed. Missing heartbeats are a weak one: after a
@@ -100,25 +119,5 @@ export class IdcPartitionWatch {
     const step = bothRun && cutKinds.length > 0 ? 1 : -1;
     watch.score = Math.max(0, Math.min(SCORE.raises, watch.score + step));
     return isRaised ? watch.score > SCORE.clears : watch.score === SCORE.raises;
-  }
-
-  /** The IDCs with a running server that the other IDC's nodes do not reach. Null if any server is reached across the line. */
-  #unreachedIdcs(
-    kind: ServerKind,
-    pair: Pair,
-    running: readonly NodeHealth[],
-    now: Instant,
-  ): Set<SiteName> | null {
-    const context = this.#context;
-    const unreached = new Set<SiteName>();
-    for (const { site, byNode } of serverReach(context, this.#views.figures(now), kind, now)) {
-      if (site === null || !pair.includes(site)) continue;
-      const across = running.flatMap((one) => (one.site === site ? [] : (byNode.get(one.node) ?? [])));
-      if (across.includes(true)) return null;
-      // If this node gets no reports from the server's own IDC, it has to assume that the server runs.
-      const hasLocalReport = running.some((one) => one.site === site && byNode.has(one.node));
-      if (across.length > 0 && (!hasLocalReport || [...byNode.values()].includes(true))) unreached.add(site);
-    }
-    return unreached;
   }
 }

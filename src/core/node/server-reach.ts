@@ -5,6 +5,7 @@ import { missedHeartbeatsMs } from '../failover/rocketmq/periods.ts';
 import type { Context } from '../leader/context.ts';
 import type { NodeName, SiteName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
+import type { BrokerGroup } from '../state/state.ts';
 import type { GroupFigures } from './server-health.ts';
 
 export const SERVER_KINDS = ['redis', 'http', 'rocketmq'] as const;
@@ -16,7 +17,7 @@ const CONTACT_MS = 4_000;
 const GROUPS_SAMPLED = 64;
 
 /** `byNode` leaves out the nodes that cannot tell, and those whose reports do not reach this node. */
-type Reach = { readonly site: SiteName | null; readonly byNode: ReadonlyMap<NodeName, boolean> };
+export type Reach = { readonly site: SiteName | null; readonly byNode: ReadonlyMap<NodeName, boolean> };
 
 function reachOfReplica(context: Context, ref: ReplicaRef, withinMs: number, now: Instant): Reach['byNode'] {
   const { evidenceStore, observerReports, options } = context;
@@ -44,14 +45,7 @@ function* reachOfBrokers(context: Context, figures: GroupFigures, now: Instant):
     }
 }
 
-/** Yields a sample of the servers of this kind. */
-export function* serverReach(
-  context: Context,
-  figures: GroupFigures,
-  kind: ServerKind,
-  now: Instant,
-): Generator<Reach> {
-  if (kind === 'rocketmq') return yield* reachOfBrokers(context, figures, now);
+function* reachOfReplicas(context: Context, kind: BrokerGroup['kind'], now: Instant): Generator<Reach> {
   const groups = [...context.state().groups.values()].filter((group) => group.kind === kind);
   for (const { key, replicas, detectionMs } of groups.slice(0, GROUPS_SAMPLED)) {
     // A node reports an unanswered probe of a Redis server, so there the last answer counts until then.
@@ -60,3 +54,14 @@ export function* serverReach(
       yield { site, byNode: reachOfReplica(context, { group: key, replica: id }, withinMs, now) };
   }
 }
+
+/** A sample of the servers of each kind. Each server is looked at only when the caller asks for it. */
+export const serverReach = (
+  context: Context,
+  figures: GroupFigures,
+  now: Instant,
+): Record<ServerKind, Iterable<Reach>> => ({
+  redis: reachOfReplicas(context, 'redis', now),
+  http: reachOfReplicas(context, 'http', now),
+  rocketmq: reachOfBrokers(context, figures, now),
+});

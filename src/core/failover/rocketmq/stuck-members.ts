@@ -29,6 +29,16 @@ const mayWriteAlone = (sets: SetContext, set: BrokerSet, master: Broker): boolea
   minInSyncReplicasOf(set, master) !== null &&
   writeRefusalOf({ ...set, syncStateSet: [master.id] }) === null;
 
+function shortageMessage(sets: SetContext, set: BrokerSet, master: Broker): string {
+  const lastResort = mayWriteAlone(sets, { ...set, onShortage: 'degrade' }, master)
+    ? `If writes cannot wait, accept fewer copies with ${commandLine('broker-set set', [set.name], { 'on-shortage': 'degrade' })}.`
+    : 'A master writes alone only with minInSyncReplicas=1, and with the plug-in or a release before 5.4.0.';
+  return (
+    `No slave of broker set ${set.name} confirms the messages of master ${master.id} in time, and the master may not write alone. ` +
+    `Start a slave, or repair its line to the master; ${commandLine('broker-set show', [set.name])} shows their offsets. ${lastResort}`
+  );
+}
+
 export function dropStuckMembers(sets: SetContext, set: BrokerSet, run: SetRun, now: Instant): void {
   const master = masterBrokerOf(set);
   if (master === null || run.search !== null || run.round !== null || run.death !== null) return;
@@ -63,11 +73,7 @@ export function dropStuckMembers(sets: SetContext, set: BrokerSet, run: SetRun, 
   const staying = members.filter((one) => !behind.includes(one));
   run.waitsForAllSlaves = staying.length === 1 && !mayWriteAlone(sets, set, master);
   if (run.waitsForAllSlaves) {
-    const message =
-      `No slave of broker set ${set.name} confirms the messages of master ${master.id} in time, and the master may not write alone. ` +
-      `Start a slave, or repair its line to the master; ${commandLine('broker-set show', [set.name])} shows their offsets. ` +
-      'A master writes alone only with the plug-in or a release before 5.4.0, minInSyncReplicas=1, and a set that degrades on shortage.';
-    renew(sets, set, 'shortage', message, now);
+    renew(sets, set, 'shortage', shortageMessage(sets, set, master), now);
     return;
   }
   const syncStateSet = staying.map(({ id }) => id);
