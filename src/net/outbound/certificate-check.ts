@@ -35,7 +35,7 @@ export type CertificateFault = {
 };
 
 /** A certificate that has to be valid for connections to work, and the file that holds it. */
-export type Relied = { readonly file: 'ca' | 'cert'; readonly certificate: X509Certificate };
+type Relied = { readonly file: 'ca' | 'cert'; readonly certificate: X509Certificate };
 
 /**
  * Returns the certificates of a PEM file, or an error message. Every certificate is parsed here, because
