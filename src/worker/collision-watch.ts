@@ -4,7 +4,8 @@ import type { Feature, FeaturePorts } from './feature.ts';
 
 export class CollisionWatch implements Feature {
   readonly #ports: FeaturePorts;
-  #checked: { readonly atMs: number; readonly appliedIndex: number; readonly isClear: boolean } | null = null;
+  #checked: { readonly dueMs: number; readonly appliedIndex: number; readonly isClear: boolean } | null =
+    null;
 
   constructor(ports: FeaturePorts) {
     this.#ports = ports;
@@ -19,10 +20,13 @@ export class CollisionWatch implements Feature {
     const before = this.#checked;
     const atMs = brokers.clock.now().monotonicMs;
     const { appliedIndex } = mirror.state();
-    if (before !== null && atMs - before.atMs < GOVERNANCE_LIMITS.collisionsEveryMs) return;
+    if (before !== null && atMs < before.dueMs) return;
     if (before?.isClear && before.appliedIndex === appliedIndex) return;
     const alerts = await node.collisionAlerts();
+    const tookMs = brokers.clock.now().monotonicMs - atMs;
+    const dueMs =
+      atMs + Math.max(GOVERNANCE_LIMITS.collisionsEveryMs, tookMs / GOVERNANCE_LIMITS.collisionsShareOfTime);
     await node.setAlerts(['namesCollide'], alerts);
-    this.#checked = { atMs, appliedIndex, isClear: alerts.length === 0 };
+    this.#checked = { dueMs, appliedIndex, isClear: alerts.length === 0 };
   }
 }

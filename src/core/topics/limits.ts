@@ -126,6 +126,8 @@ export const GOVERNANCE_LIMITS = {
   /** How often the leader looks for names that collide at a broker, and for how many it raises an alert. */
   collisionsEveryMs: 30_000,
   collisionAlerts: 50,
+  /** In a large tier the search runs less often, so that it takes at most this share of the consensus thread's time. */
+  collisionsShareOfTime: 0.02,
   /** The largest result that nodes exchange, compressed and uncompressed. */
   sharedBytes: { packed: 2 * 1024 * 1024, plain: 64 * 1024 * 1024 },
   /** The maximum number of callers' requests that wait for the worker. */

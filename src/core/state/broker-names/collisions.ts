@@ -8,7 +8,7 @@ import { BROKER_NAMES_LEVEL, isApplyCommand } from '../applications/transaction.
 import type { Command } from '../command.ts';
 import type { MetadataState } from '../state.ts';
 import { Declarations, type DeclaredOccupant, type Namespace, namespacesOf } from './declarations.ts';
-import { NAMING, namesOf, possibleOccupantsOf } from './occupants.ts';
+import { isSameOccupant, NAMING, namesOf, possibleOccupantsOf } from './occupants.ts';
 
 /** An occupant with one of its names. */
 type Claim = { readonly occupant: DeclaredOccupant; readonly name: string };
@@ -62,7 +62,6 @@ function collide(view: Declarations, namespace: Namespace, claim: Claim, otherCl
   const one = claim.occupant;
   const other = otherClaim.occupant;
   if (!view.existsIn(namespace, other) || !view.existsIn(namespace, one)) return false;
-  if (occupantText(one) === occupantText(other)) return false;
   if (claim.name !== otherClaim.name) return true;
   return !isAliasOf(view, one, other) && !isAliasOf(view, other, one) && !isSameGroup(view, one, other);
 }
@@ -79,20 +78,28 @@ function collisionText(view: Declarations, { kind }: Namespace, one: Claim, othe
     : `On ${title}, ${both} need the topics ${one.name} and ${other.name}, of which ${title} allows only one.`;
 }
 
-const possibleClaimsTo = ({ kind, clusters }: Namespace, name: string): Claim[] =>
-  possibleOccupantsOf(kind, name).flatMap((occupant) =>
-    [...clusters].map((cluster) => ({ name, occupant: { ...occupant, cluster } })),
-  );
+/** The declared occupants of a name, apart from `own`. Plain loops, because a large apply gets here very often. */
+function rivalsFor(view: Declarations, namespace: Namespace, name: string, own: DeclaredOccupant): Claim[] {
+  const claims: Claim[] = [];
+  for (const occupant of possibleOccupantsOf(namespace.kind, name)) {
+    for (const cluster of namespace.clusters) {
+      if (cluster === own.cluster && isSameOccupant(occupant, own)) continue;
+      if (view.has(namespace, cluster, occupant)) claims.push({ name, occupant: { ...occupant, cluster } });
+    }
+  }
+  return claims;
+}
 
 function collisionsOf(view: Declarations, namespace: Namespace, occupant: DeclaredOccupant): Collision[] {
-  return namesOf(namespace.kind, occupant).flatMap((name) => {
+  const collisions: Collision[] = [];
+  for (const name of namesOf(namespace.kind, occupant)) {
     const claim = { occupant, name };
-    return NAMING[namespace.kind]
-      .spellingsOf(name)
-      .flatMap((spelling) => possibleClaimsTo(namespace, spelling))
-      .filter((other) => collide(view, namespace, claim, other))
-      .map((other) => ({ ...claim, namespace, other, text: collisionText(view, namespace, claim, other) }));
-  });
+    for (const spelling of NAMING[namespace.kind].spellingsOf(name))
+      for (const other of rivalsFor(view, namespace, spelling, occupant))
+        if (collide(view, namespace, claim, other))
+          collisions.push({ ...claim, namespace, other, text: collisionText(view, namespace, claim, other) });
+  }
+  return collisions;
 }
 
 /**

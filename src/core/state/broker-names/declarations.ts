@@ -93,12 +93,15 @@ export class Declarations {
     return affected;
   }
 
+  existsIn(namespace: Namespace, occupant: DeclaredOccupant): boolean {
+    return this.has(namespace, occupant.cluster, occupant);
+  }
+
   /**
    * A consumer group exists at all brokers of its cluster, also while it reads nothing there. Otherwise somebody could
    * take its names, and so block the move of a topic that it reads.
    */
-  existsIn(namespace: Namespace, occupant: DeclaredOccupant): boolean {
-    const { cluster } = occupant;
+  has(namespace: Namespace, cluster: string, occupant: Occupant): boolean {
     if (!namespace.clusters.has(cluster)) return false;
     switch (occupant.kind) {
       case 'system':
@@ -144,7 +147,7 @@ export class Declarations {
     const { topics, externalClusters } = this.#state;
     const key = `${cluster}/${topic}`;
     const stored = topics.get(key);
-    const holders = this.#holdersByTopic.get(key) ?? (stored && groupsOf(stored.queues));
+    const holders = this.#holdersByTopic.get(key) ?? stored?.queues.map(({ group }) => group);
     return holders?.filter((holder) => externalClusters.has(holder)) ?? this.#brokerSetsOf(topic);
   }
 
@@ -152,7 +155,8 @@ export class Declarations {
     const { declaredTopics, topicQueues, namedSets, brokerSets } = this.#state;
     const declared = this.#rocketmqTopics.get(topic) ?? declaredTopics.get(topic);
     const names = declared?.queues.map(({ set }) => set) ?? topicQueues.get(topic)?.map(({ name }) => name);
-    return (names ?? [])
+    if (names === undefined) return [];
+    return names
       .flatMap((name) => namedSets.get(name) ?? brokerSets.get(name) ?? [])
       .map(({ cluster, name }) => groupKey(cluster, name));
   }
@@ -179,7 +183,7 @@ export class Declarations {
 
   #place(cluster: string, topic: string, holders: readonly GroupKey[]): void {
     this.#holdersByTopic.set(`${cluster}/${topic}`, holders);
-    this.#named.push({ kind: 'topic', cluster, topic });
+    if (this.#holdersOf(cluster, topic).length > 0) this.#named.push({ kind: 'topic', cluster, topic });
   }
 
   #addRocketmqTopic(topic: DeclaredTopic): void {

@@ -27,6 +27,11 @@ export type Occupant =
   /** A topic that the brokers or the nodes keep for themselves. */
   | { readonly kind: 'system'; readonly topic: string };
 
+type Parts = { readonly kind: Occupant['kind']; readonly group?: string; readonly topic?: string };
+
+export const isSameOccupant = (one: Parts, other: Parts): boolean =>
+  one.kind === other.kind && one.group === other.group && one.topic === other.topic;
+
 /** Redis Streams are missing, because their keys have separators that no name can contain (`core/streams/keys.ts`). */
 export type NamingKind = Exclude<BrokerKind, 'streams'>;
 
@@ -56,12 +61,19 @@ const KAFKA_SUFFIXES = [KAFKA_DEAD_LETTER_SUFFIX, KAFKA_RESENT_SUFFIX];
  */
 const SEPARATORS_VARIED = 5;
 
+function positionsOf([one, other]: readonly [string, string], name: string): number[] {
+  const positions: number[] = [];
+  for (let index = 0; index < name.length; index += 1)
+    if (name[index] === one || name[index] === other) positions.push(index);
+  return positions;
+}
+
 /** Kafka refuses to create a topic whose name differs from an existing one only in dots and underscores. */
 function kafkaSpellings(name: string): string[] {
-  let spellings = [name];
-  for (const { index } of [...name.matchAll(/[._]/g)].slice(-SEPARATORS_VARIED)) {
+  const spellings = [name];
+  for (const index of positionsOf(['.', '_'], name).slice(-SEPARATORS_VARIED)) {
     const other = name[index] === '.' ? '_' : '.';
-    spellings = spellings.flatMap((one) => [one, one.slice(0, index) + other + one.slice(index + 1)]);
+    spellings.push(...spellings.map((one) => one.slice(0, index) + other + one.slice(index + 1)));
   }
   return spellings;
 }
@@ -72,8 +84,8 @@ function rocketmqSources(name: string): Source[] {
     return [{ kind: 'consumerGroup', group: name.slice(DEAD_LETTER_PREFIX.length) }];
   if (!name.startsWith(RETRY_PREFIX)) return [];
   const rest = name.slice(RETRY_PREFIX.length);
-  const subscriptions = [...rest.matchAll(/[_+]/g)].map(
-    ({ index }): Source => ({
+  const subscriptions = positionsOf(['_', '+'], rest).map(
+    (index): Source => ({
       kind: 'subscription',
       group: rest.slice(0, index),
       topic: rest.slice(index + 1),
@@ -99,7 +111,8 @@ export const NAMING: Readonly<Record<NamingKind, Naming>> = {
     ofConsumerGroup: (group) => [RETRY_PREFIX + group, DEAD_LETTER_PREFIX + group],
     ofSubscription: popRetryTopics,
     sourcesOf: rocketmqSources,
-    isSystem: (name) => isReservedTopicName(name) && rocketmqSources(name).length === 0,
+    isSystem: (name) =>
+      !name.startsWith(RETRY_PREFIX) && !name.startsWith(DEAD_LETTER_PREFIX) && isReservedTopicName(name),
     spellingsOf: (name) => [name],
   },
 };
