@@ -38,6 +38,8 @@ export type KindDeclaration = {
    * plan has to ask the brokers which topics exist.
    */
   readonly hasUnregisteredTopics: boolean;
+  /** Whether the brokers record which stock producer has sent a message. */
+  readonly recordsProducers: boolean;
   /** Whether the tier removes the messages that all consumer groups have acknowledged, to free the brokers' memory. */
   readonly trimsAcknowledged: boolean;
   /** A sentence for users that names the setting which decides how long a topic keeps its messages. */
@@ -57,6 +59,7 @@ export const KINDS = {
     title: 'Redis Streams',
     closingCanHarm: false,
     hasUnregisteredTopics: false,
+    recordsProducers: false,
     trimsAcknowledged: true,
     retentionText: `On Redis Streams, a handled message is kept for its topic's retention.keepAcknowledged (pollux topic set --keep-acknowledged), by default ${LIMITS.defaultKeepAcknowledgedMs / 60_000} minutes.`,
     cannot: { stopOverLimit: 'A stop binds only the SDK and the gateway, which keep to the limit anyway.' },
@@ -69,6 +72,7 @@ export const KINDS = {
     title: 'RocketMQ',
     closingCanHarm: false,
     hasUnregisteredTopics: false,
+    recordsProducers: true,
     trimsAcknowledged: false,
     retentionText:
       "On RocketMQ, a message is kept for the brokers' fileReservedTime, unless their disks fill up.",
@@ -91,6 +95,7 @@ export const KINDS = {
     title: 'Kafka',
     closingCanHarm: true,
     hasUnregisteredTopics: true,
+    recordsProducers: true,
     trimsAcknowledged: false,
     retentionText: "On Kafka, a message is kept within its topic's retention.ms and retention.bytes.",
     cannot: {

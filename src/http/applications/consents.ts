@@ -15,7 +15,7 @@ import { findTopic, isManagedRedis } from '../../core/state/queries.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import { findTopicView, placeOn, type TopicPlace } from '../../core/state/topic-view.ts';
 import type { Caller, HttpListenerPorts } from '../endpoint.ts';
-import { askForGroups, askForTopics, findTakeovers } from './existing-names.ts';
+import { askForGroups, askForTopics, declaredTopicsOf, findTakeovers } from './existing-names.ts';
 import type { Step } from './steps.ts';
 
 const CONSENTS_NAMED = 3;
@@ -122,10 +122,7 @@ async function adoptionsOnBrokers(
       NAMING.rocketmq.ofConsumerGroup(name).some((topic) => state.topicQueues.has(topic)) ||
       groups.value.some((one) => one.name === name),
   );
-  // A declared topic without an application passes to the application of the group that it is named after.
-  const namedAfterGroups = newGroups
-    .flatMap((name) => NAMING.kafka.ofConsumerGroup(name))
-    .filter((topic) => findTopicView(state, cluster, topic)?.kind === 'kafka');
+  const namedAfterGroups = declaredTopicsOf(state, cluster, newGroups);
   return accepted([
     ...ofOperator('adoptTopic', [...topics.value, ...registered, ...namedAfterGroups]),
     ...ofOperator('adoptConsumerGroup', existingGroups),

@@ -60,6 +60,17 @@ export async function askForGroups(
   return problem === undefined ? accepted(consumerGroups) : refuseUnasked(problem);
 }
 
+/** The declared topics that are named after these groups. One without an application passes to that of its group. */
+export function declaredTopicsOf(state: MetadataState, cluster: string, groups: readonly string[]): string[] {
+  const view = new Declarations(state);
+  return namespacesOf(state).flatMap((namespace) =>
+    groups
+      .flatMap((group) => NAMING[namespace.kind].ofConsumerGroup(group))
+      .filter((topic) => state.topics.has(`${cluster}/${topic}`))
+      .filter((topic) => view.has(namespace, cluster, { kind: 'topic', topic })),
+  );
+}
+
 function newSubscriptions(state: MetadataState, cluster: string, commands: readonly Command[]) {
   const before = new Declarations(state);
   const after = new Declarations(state, commands);

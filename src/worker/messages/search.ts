@@ -173,7 +173,7 @@ class Search {
     const deliveries = life.deliveries.map((one) =>
       this.#ownsGroup(life.cluster, one.consumerGroup) ? one : { ...one, reason: null },
     );
-    const producer = life.kind === 'streams' ? {} : { application: null, host: null };
+    const producer = KINDS[life.kind].recordsProducers && { application: null, host: null };
     return { ...life, ...producer, deliveries, content: null };
   }
 }

@@ -8,7 +8,7 @@ import { type Ownership, ownershipOf } from '../applications/ownership.ts';
 import type { Command } from '../command.ts';
 import type { DeclaredTopic } from '../rocketmq/broker-set-state.ts';
 import type { MetadataState } from '../state.ts';
-import type { NamingKind, Occupant } from './occupants.ts';
+import { NAMING, type NamingKind, type Occupant } from './occupants.ts';
 
 export type DeclaredOccupant = Occupant & { readonly cluster: string };
 
@@ -27,30 +27,28 @@ const namespaceOf = (kind: NamingKind, holders: readonly GroupKey[]): Namespace 
   clusters: new Set(holders.map((key) => keyParts(key).cluster).sort()),
 });
 
-/**
- * All of RocketMQ is one namespace, because a route is looked up by the topic's name alone. External clusters of Kafka
- * are one if they have an address in common.
- */
+type Brokers = { readonly kind: NamingKind; readonly keys: GroupKey[]; readonly addresses: string[] };
+
+/** External clusters are one namespace if their kind's names are tier-wide, or if they have an address in common. */
 export function namespacesOf({ externalClusters, namedSets, brokerSets }: MetadataState): Namespace[] {
-  const rocketmq = [...namedSets.values(), ...brokerSets.values()].map((set) =>
-    groupKey(set.cluster, set.name),
-  );
-  let kafkas: { readonly keys: GroupKey[]; readonly addresses: string[] }[] = [];
+  const sets = [...namedSets.values(), ...brokerSets.values()].map((set) => groupKey(set.cluster, set.name));
+  let all: Brokers[] = sets.length === 0 ? [] : [{ kind: 'rocketmq', keys: sets, addresses: [] }];
   for (const external of [...externalClusters.values()].sort(byText(({ key }) => key))) {
-    if (external.kind === 'rocketmq') {
-      rocketmq.push(external.key);
-      continue;
-    }
+    const { kind, key } = external;
     const addresses = external.addresses.map(({ address }) => address);
-    const same = kafkas.filter((one) => one.addresses.some((address) => addresses.includes(address)));
+    const same = all.filter(
+      (one) =>
+        one.kind === kind &&
+        (NAMING[kind].isTierWide || one.addresses.some((address) => addresses.includes(address))),
+    );
     const merged = {
-      keys: [external.key, ...same.flatMap((one) => one.keys)],
+      kind,
+      keys: [key, ...same.flatMap((one) => one.keys)],
       addresses: [...addresses, ...same.flatMap((one) => one.addresses)],
     };
-    kafkas = [...kafkas.filter((one) => !same.includes(one)), merged];
+    all = [...all.filter((one) => !same.includes(one)), merged];
   }
-  const all = [namespaceOf('rocketmq', rocketmq), ...kafkas.map(({ keys }) => namespaceOf('kafka', keys))];
-  return all.filter(({ holders }) => holders.size > 0);
+  return all.map(({ kind, keys }) => namespaceOf(kind, keys));
 }
 
 type Owner = { readonly cluster: string; readonly name: string };

@@ -36,6 +36,8 @@ export const isSameOccupant = (one: Parts, other: Parts): boolean =>
 export type NamingKind = Exclude<BrokerKind, 'streams'>;
 
 type Naming = {
+  /** Whether all brokers of this kind in a tier share their names, because routes are looked up by the name alone. */
+  readonly isTierWide: boolean;
   ofConsumerGroup(group: string): readonly string[];
   ofSubscription(group: string, topic: string): readonly string[];
   /** The inverse of the two functions above: all groups and subscriptions from which this name would be derived. */
@@ -96,6 +98,7 @@ function rocketmqSources(name: string): Source[] {
 
 export const NAMING: Readonly<Record<NamingKind, Naming>> = {
   kafka: {
+    isTierWide: false,
     ofConsumerGroup: (group) => KAFKA_SUFFIXES.map((suffix) => group + suffix),
     // The group that reads a subscription's resent messages has a tilde in its name, which no declared name has.
     ofSubscription: () => [],
@@ -108,6 +111,7 @@ export const NAMING: Readonly<Record<NamingKind, Naming>> = {
     spellingsOf: kafkaSpellings,
   },
   rocketmq: {
+    isTierWide: true,
     ofConsumerGroup: (group) => [RETRY_PREFIX + group, DEAD_LETTER_PREFIX + group],
     ofSubscription: popRetryTopics,
     sourcesOf: rocketmqSources,
