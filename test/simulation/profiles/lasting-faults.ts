@@ -90,6 +90,17 @@ export const greyFault: Draw<Strike> = (dice, forMs) => dice.pick(GREY_FAULTS)(d
 export const anyFault: Draw<Strike> = (dice, forMs) =>
   (dice.chance(0.4) ? greyFault : cleanFault)(dice, forMs);
 
+/** A fault in the master's IDC. Once the other IDC is lost, most other faults would change nothing. */
+export const faultBesideMaster: Draw<Strike> = (dice, forMs) => {
+  const brokers = dice.pick<BrokerFault>([
+    { kind: 'refuseFresh', victim: 'master', by: 'maxclients', forMs },
+    { kind: 'lagReplica', victim: 'nearMember', forMs },
+    { kind: 'killServer', victim: dice.pick(['master', 'nearMember']), downMs: forMs },
+    { kind: 'slowServerDisk', victim: dice.pick(['master', 'nearMember']), stallMs: 4_000, forMs },
+  ]);
+  return [{ brokers }];
+};
+
 /** One fault that begins soon after `fromMs`. */
 export function lasting(dice: Dice, draw: Draw<Strike>, fromMs: number, untilMs: number): PlannedStrike[] {
   const atMs = fromMs + whole(dice.upTo(SPREAD_MS));

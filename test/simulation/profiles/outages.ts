@@ -19,6 +19,7 @@ import { drawFailoverPlan } from './failover-plan.ts';
 import { failoverPlanSchema } from './failover-plan-schema.ts';
 import {
   anyFault,
+  faultBesideMaster,
   faultsTogether,
   greyFault,
   handOvers,
@@ -194,7 +195,7 @@ function drawFaults(episode: Episode, dice: Dice): { faultsMs: number; faults: P
       ...lasting(dice, anyFault, 0, faultsMs),
       ...lasting(dice, anyFault, secondMs, faultsMs),
     ],
-    faultAfterLostIdc: () => lasting(dice, anyFault, secondMs, faultsMs),
+    faultAfterLostIdc: () => lasting(dice, faultBesideMaster, secondMs, faultsMs),
   };
   const faults = draws[episode]?.();
   return { faultsMs, faults: faults === undefined ? [] : [...faults, ...handOvers(dice, faultsMs)] };
