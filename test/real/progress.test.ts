@@ -135,7 +135,8 @@ describe('heavy but healthy load', withSites, () => {
         peak % 2 === 0 ? client.set('large', large) : importInto(client, PEAK_BYTES / IMPORTED.length),
       );
       await Promise.all([...writes, sleep(HEALTHY.peakEveryMs)]);
-      assert.deepEqual([pages(), await versions()], [[], versionsBefore], `after peak ${peak}`);
+      const calls = pager.calls.map(({ body }) => body).join('\n');
+      assert.deepEqual([pages(), await versions()], [[], versionsBefore], `after peak ${peak}: ${calls}`);
     }
     const late = waitsMs.filter((waitMs) => waitMs > 2_000);
     t.diagnostic(

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { nodeFindings } from '../../../src/core/node/node-health.ts';
 import { adoptedGroup } from '../failover/redis/adopted-group.ts';
-import { M } from '../failover/redis/fake-servers.ts';
+import { B1, M } from '../failover/redis/fake-servers.ts';
 import { BrokerTier, IDC_A, IDC_B } from '../failover/rocketmq/broker-tier.ts';
 import { foundedTier, type LoopHarness, PLACES } from './loop-harness.ts';
 
@@ -110,4 +110,20 @@ test('the witness keeps leading while it searches for the master of a broker set
   world.until(() => world.set.masterEpoch === 2, 'a master is elected');
   assert.ok(!world.logged.includes(`${WITNESS} leadership.givenAway`));
   world.until(() => (world.tier.leader() ?? WITNESS) !== WITNESS, 'a node of an IDC leads');
+});
+
+test('the witness keeps leading while a slave joins the sync set', () => {
+  const world = adoptedGroup({ policy: 'cross-idc' });
+  const { tier, servers } = world;
+  servers.of(B1).noWayTo.add('m').add('a2');
+  tier.cut.add(`${A}>${B}`).add(`${B}>${A}`);
+  world.until(() => tier.leader() === WITNESS, 'the witness leads');
+  tier.run(11_000);
+  assert.ok(!world.members.includes(B1));
+  servers.of(B1).noWayTo.clear();
+  world.until(() => world.members.includes(B1), 'the slave is admitted');
+  tier.cut.clear();
+  tier.run(4_000);
+  assert.equal(tier.leader(), WITNESS);
+  world.until(() => (tier.leader() ?? WITNESS) !== WITNESS, 'a node of an IDC leads');
 });

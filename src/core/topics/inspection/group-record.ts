@@ -53,8 +53,16 @@ export type Judging = {
 
 type Rates = { readonly writtenPerSecond: number | null; readonly consumedPerSecond: number | null };
 
+type LastProbe = {
+  readonly probe: Probe;
+  readonly atMs: number;
+  failingSinceMs: number | null;
+  /** Whether the probe before this one had the same result. */
+  readonly isRepeat: boolean;
+};
+
 export class GroupRecord {
-  readonly #last = new Map<string, { probe: Probe; atMs: number; failingSinceMs: number | null }>();
+  readonly #last = new Map<string, LastProbe>();
   readonly #written = new RateRecord();
   readonly #consumed = new RateRecord();
   readonly #times: { readonly atMs: number; readonly tookMs: number }[] = [];
@@ -63,7 +71,8 @@ export class GroupRecord {
   noteProbe(idc: string, probe: Probe, atMs: number, freshMs: number): void {
     const before = this.#last.get(idc);
     const continued = before !== undefined && atMs - before.atMs <= freshMs ? before.failingSinceMs : null;
-    this.#last.set(idc, { probe, atMs, failingSinceMs: probe.error === null ? null : (continued ?? atMs) });
+    const failingSinceMs = probe.error === null ? null : (continued ?? atMs);
+    this.#last.set(idc, { probe, atMs, failingSinceMs, isRepeat: before?.probe.error === probe.error });
     if (probe.usage !== null) this.#usage = { atMs, usage: probe.usage };
     if (probe.tookMs !== null) this.#times.push({ atMs, tookMs: probe.tookMs });
     while (atMs - (this.#times[0]?.atMs ?? atMs) > windowMs) this.#times.shift();
@@ -83,6 +92,10 @@ export class GroupRecord {
 
   hasSucceededSince(sinceMs: number): boolean {
     return this.#times.some(({ atMs }) => atMs >= sinceMs);
+  }
+
+  repeatsItsError(idc: string): boolean {
+    return this.#last.get(idc)?.isRepeat === true;
   }
 
   /** The last error, if all probes from the IDC have failed for at least `forMs`. */

@@ -60,7 +60,8 @@ export function lastingRefusal(record: GroupRecord, isRaised: boolean, judging: 
   if (record.hasSucceededSince(judging.nowMs - REFUSING_MS)) return null;
   for (const idc of judging.idcs.keys()) {
     const held = record.lastingError(idc, isRaised ? 0 : HOLDING_MS, judging);
-    if (held?.includes(HOLDS_WRITES) === true)
+    // In a burst, one probe may wait for the slaves, and the next may run out of time just as it writes.
+    if (held?.includes(HOLDS_WRITES) === true && (isRaised || record.repeatsItsError(idc)))
       return `${held} If somebody has paused the master with CLIENT PAUSE, send it CLIENT UNPAUSE.`;
     const error = record.lastingError(idc, isRaised ? 0 : REFUSING_MS, judging);
     const known = REFUSALS.find(({ remark }) => remark.test(error ?? ''));

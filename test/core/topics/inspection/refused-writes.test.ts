@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { GroupRecord } from '../../../../src/core/topics/inspection/group-record.ts';
-import { lastingRefusal, NO_SEND_OK } from '../../../../src/core/topics/inspection/refused-writes.ts';
+import {
+  HOLDS_WRITES,
+  lastingRefusal,
+  NO_SEND_OK,
+} from '../../../../src/core/topics/inspection/refused-writes.ts';
 
 const CLOSED =
   'The broker at a:1 refuses request 310: broker unable to service, until 2030-01-01 00:00:00,000.';
@@ -44,4 +48,15 @@ test('a master whose sends time out takes no writes, unless one IDC gets SEND_OK
     assert.match(refusalAfter(10_000, { 'idc-a': error, 'idc-b': error }) ?? '', /the line to them/);
     assert.equal(refusalAfter(60_000, { 'idc-a': error, 'idc-b': null }), null);
   }
+});
+
+test('one unanswered write is no outage, even after a probe that waited for the slaves', () => {
+  const record = new GroupRecord();
+  const isRefusing = ['1 slaves confirmed the message.', HOLDS_WRITES, HOLDS_WRITES].map((error, round) => {
+    const judging = { nowMs: round * 5_000, slowMs: 800, freshMs: 25_000, idcs: IDCS };
+    const probe = { target: '', tookMs: null, error, isDryRun: false, usage: null };
+    record.noteProbe('idc-a', probe, judging.nowMs, judging.freshMs);
+    return lastingRefusal(record, false, judging) !== null;
+  });
+  assert.deepEqual(isRefusing, [false, false, true]);
 });

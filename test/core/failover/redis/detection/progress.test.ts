@@ -1,10 +1,10 @@
 /** Outages that only offsets and counters show: every server answers, and every link is up. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { ServerReport } from '../../../../src/core/detection/evidence.ts';
-import type { GroupDeclaration } from '../../../../src/core/leader/requests.ts';
-import { adoptedGroup, NODES } from './adopted-group.ts';
-import { A2, addressOf, B1, M } from './fake-servers.ts';
+import type { ServerReport } from '../../../../../src/core/detection/evidence.ts';
+import type { GroupDeclaration } from '../../../../../src/core/leader/requests.ts';
+import { adoptedGroup, NODES } from '../adopted-group.ts';
+import { A2, addressOf, B1, M } from '../fake-servers.ts';
 
 const STEP_MS = 250;
 
