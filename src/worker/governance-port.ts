@@ -1,6 +1,5 @@
 /** The requests that a node's listeners may send to the governance worker thread. No returned promise rejects. */
 
-import type { AnswerOf } from '../contract/endpoints.ts';
 import type { KafkaForecast } from '../contract/what-if.ts';
 import type { NotificationViews } from '../core/applications/notices.ts';
 import type { ReportViews } from '../core/applications/report/views.ts';
@@ -43,7 +42,12 @@ export type ProvisioningViews = {
   applyWriteStop(query: { readonly key: string }): Promise<Result<readonly WritableOutcome[]>>;
 };
 
-export type ServerCertificates = NonNullable<AnswerOf<'checks'>['serverCertificates']>;
+/** `contract/checks.ts` explains the fields. */
+export type ServerCertificates = {
+  readonly problems: string[];
+  readonly unread: number;
+  readonly examples: string[];
+};
 export type CertificateViews = { serverCertificates(query: null): Promise<ServerCertificates> };
 
 export type Views = NotificationViews &

@@ -540,7 +540,7 @@ export const ALERTS = {
       'A consumer group on Kafka has not finished the messages that were resent to it, which will expire',
     remedy:
       'Start a member that uses the SDK or the gateway, or resume the group if it is paused. Stock consumers do not read resent messages.',
-    page: 'guides/find-messages.md#on-kafka-1',
+    page: 'guides/find-messages.md#dead-letters',
     recheckMs: SAMPLING_MS,
   },
   brokerGroupNotSampled: {
