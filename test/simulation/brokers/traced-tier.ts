@@ -36,7 +36,7 @@ const SETTLED_MS = 5_000;
 const LONGEST_OUTAGE_MS = 10_000;
 const WITHIN_SITE_MS = 0.01;
 
-const planOf = ({ groups, sites }: Layout): FailoverPlan => ({
+export const planOf = ({ groups, sites }: Pick<Layout, 'groups' | 'sites'>): FailoverPlan => ({
   seed: 1,
   timing: {
     electionTimeoutMs: 500,

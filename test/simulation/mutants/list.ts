@@ -18,6 +18,7 @@ import type { Mutant } from './mutant.ts';
 import { NODE_MUTANTS } from './node-mutants.ts';
 import { OVERLOAD_MUTANTS } from './overload-mutants.ts';
 import { PROGRESS_MUTANTS } from './progress-mutants.ts';
+import { RECOVERY_MUTANTS } from './recovery-mutants.ts';
 import { RESTART_MUTANTS } from './restart-mutants.ts';
 import { ROTATION_MUTANTS } from './rotation-mutants.ts';
 import { SERVER_CHANGE_MUTANTS } from './server-change-mutants.ts';
@@ -39,6 +40,7 @@ export const MUTANTS: readonly Mutant[] = [
   ...DISCOVERY_MUTANTS,
   ...COMMAND_MUTANTS,
   ...IDENTITY_MUTANTS,
+  ...RECOVERY_MUTANTS,
   ...ACCESS_MUTANTS,
   ...RESTART_MUTANTS,
   ...SERVER_CHANGE_MUTANTS,

@@ -1,6 +1,7 @@
 /** The kinds of run that there are. Each seed has one of them, by weight, unless one is asked for by name. */
 
 import { must } from '../../../src/core/primitives/assert.ts';
+import { recoveries } from '../recoveries/recovery-life.ts';
 import { streamsOf } from '../world/streams.ts';
 import { consensus } from './consensus.ts';
 import { consumers, queueChanges } from './consumers.ts';
@@ -18,7 +19,8 @@ import { serverClocks } from './server-clocks.ts';
 import { unlikeNodes } from './unlike-nodes.ts';
 
 const PROFILES: readonly { readonly profile: Profile; readonly weight: number }[] = [
-  { profile: consensus, weight: 1.84375 },
+  { profile: consensus, weight: 1.78125 },
+  { profile: recoveries, weight: 0.0625 },
   { profile: outages, weight: 0.125 },
   { profile: overload, weight: 0.0625 },
   { profile: heartbeats, weight: 0.125 },

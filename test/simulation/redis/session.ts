@@ -9,6 +9,8 @@ export class Session {
   readonly end: End<ServerMessage, ClientMessage>;
   user: User | null;
   clientName = '';
+  /** When it last sent INFO under a name. That is how one tier sees that another still probes. */
+  probedMs: number | null = null;
   /** Commands that arrived and were not executed yet. */
   readonly queue: Command[] = [];
   /** Called when the server gives up what the client waits for; null while nothing is waited for. */
@@ -37,10 +39,12 @@ export class Session {
     this.end.send({ kind: 'reply', reply });
   }
 
-  line(address: string, isCurrent: boolean): string {
+  line(address: string, isCurrent: boolean, nowMs: number): string {
     const flags = this.isReplica ? 'S' : 'N';
     const user = this.user?.name ?? '(superuser)';
-    const fields = `name=${this.clientName} age=0 idle=0 flags=${flags} db=0 sub=0 psub=0 multi=-1`;
-    return `id=${this.id} addr=${this.end.peerPlace}:${10_000 + this.id} laddr=${address} ${fields} cmd=${isCurrent ? 'client|list' : 'NULL'} user=${user} redir=-1 resp=2`;
+    const idle = Math.floor((nowMs - (this.probedMs ?? nowMs)) / 1_000);
+    const last = this.probedMs === null ? 'NULL' : 'info';
+    const fields = `name=${this.clientName} age=0 idle=${idle} flags=${flags} db=0 sub=0 psub=0 multi=-1`;
+    return `id=${this.id} addr=${this.end.peerPlace}:${10_000 + this.id} laddr=${address} ${fields} cmd=${isCurrent ? 'client|list' : last} user=${user} redir=-1 resp=2`;
   }
 }

@@ -199,6 +199,15 @@ export class SimulatedNode {
     for (const oracle of this.#world.judge.oracles) oracle.lostDisk?.(this, former);
   }
 
+  /** The process is gone, and the machine is set up as the only node of a new tier. */
+  refound(disk: SimulatedDisk): void {
+    this.crash(0);
+    this.#configured = [this.#standing];
+    this.#isInstalled = true;
+    this.writer.replaceDisk(disk);
+    this.directory = directoryOf(this.name, 0, false);
+  }
+
   /** The process is gone, and the disk is an older copy of itself. */
   goBackTo(copy: SimulatedDisk): void {
     this.crash(0);

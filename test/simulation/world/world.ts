@@ -33,6 +33,8 @@ export type WorldOptions = {
   readonly oracles: readonly Oracle[];
   /** Nodes leave the marks by which the tier knows a lost disk. */
   readonly areNodesMarked?: boolean;
+  /** Where a run has several tiers: whether the peer handshake keeps these nodes apart. */
+  readonly areOfTwoTiers?: (one: SimulatedNode, other: SimulatedNode) => boolean;
   readonly drivers?: DriverFactory;
   /** Lets everything that was promised come true before the next event; one turn of the real event loop by default. */
   readonly settle?: () => Promise<void>;
@@ -157,6 +159,7 @@ export class World {
     if (!this.network.carries(from.name, to)) return;
     const receiver = this.node(to);
     if (this.#shutsOut(from, to, receiver.admittedIndex)) return;
+    if (this.options.areOfTwoTiers?.(from, receiver) === true) return;
     const { admittedIndex } = from;
     const ofSender = from.writer.disksBefore;
     const ofReceiver = receiver.writer.disksBefore;

@@ -17,7 +17,7 @@ export function runClientCommand(
         .filter(
           (one) => first.toLowerCase() !== 'type' || one.isReplica === (second.toLowerCase() === 'replica'),
         )
-        .map((one) => `${one.line(process.host.address, one === session)}\n`)
+        .map((one) => `${one.line(process.host.address, one === session, process.nowMs())}\n`)
         .join('');
     case 'client|kill':
       return kill(process, session, command.slice(2));

@@ -38,6 +38,7 @@ export function runCommand(
     case 'auth':
       return authenticate(process, session, command);
     case 'info':
+      if (session.clientName !== '') session.probedMs = process.nowMs();
       return (process.host.info ?? infoText)(process, command.slice(1));
     case 'multi':
       if (session.transaction !== null) return new ErrorReply('ERR MULTI calls can not be nested');

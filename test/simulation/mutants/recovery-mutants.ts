@@ -1,0 +1,77 @@
+/** Mistakes about a tier's predecessors and successors. */
+import type { Mutant } from './mutant.ts';
+
+export const RECOVERY_MUTANTS: readonly Mutant[] = [
+  {
+    name: 'predecessor-is-an-unknown-tier',
+    file: 'src/redis/tier-mark.ts',
+    find: '[...succession.predecessors, ...outranked',
+    replace: '[...outranked',
+    profile: 'recoveries',
+    seeds: 60,
+  },
+  {
+    name: 'successors-mark-is-ignored',
+    file: 'src/redis/actions/identify.ts',
+    find: '...(rank && { rank })',
+    replace: '...(rank && {})',
+    profile: 'recoveries',
+    seeds: 60,
+  },
+  {
+    name: 'replaced-node-names-masters',
+    file: 'src/core/node/node-loop.ts',
+    find: "return { kind: 'unproven' };",
+    replace: "return { kind: 'committed' };",
+    profile: 'recoveries',
+    seeds: 60,
+  },
+  {
+    name: 'successor-is-not-committed',
+    file: 'src/core/state/tier/succession.ts',
+    find: 'store.successor ??= successor;',
+    replace: '',
+    profile: 'recoveries',
+    seeds: 60,
+  },
+  {
+    name: 'rehearsal-takes-servers-in-use',
+    file: 'src/redis/control-connection.ts',
+    find: 'if (living !== null) return living;',
+    replace: '',
+    profile: 'recoveries',
+    seeds: 60,
+  },
+  {
+    name: 'new-mark-stays-in-memory',
+    file: 'src/redis/actions/after-restart.ts',
+    find: '|| !isTakeover)',
+    replace: '|| isTakeover || !isTakeover)',
+    profile: 'recoveries',
+    seeds: 60,
+  },
+  {
+    name: 'saved-writes-count-as-none',
+    file: 'src/core/failover/redis/retained.ts',
+    find: 'tail.writes + tail.perhapsExpiries === 0 && ',
+    replace: '',
+    profile: 'recoveries',
+    seeds: 60,
+  },
+  {
+    name: 'stalled-tier-ignores-another-master',
+    file: 'src/core/failover/redis/identity/identity-watch.ts',
+    find: "const isOtherMaster = report.role === 'master'",
+    replace: 'const isOtherMaster = report.loading',
+    profile: 'recoveries',
+    seeds: 60,
+  },
+  {
+    name: 'handshake-proves-nothing',
+    file: 'src/core/node/node-loop.ts',
+    find: '{ rank: input.rank,',
+    replace: "{ rank: { ...input.rank, origin: '' },",
+    profile: 'recoveries',
+    seeds: 60,
+  },
+];
