@@ -55,6 +55,7 @@ function createShell({ directory, urls, token }: Ground['tier']) {
     writeFileSync(file, `${script.join('\n')}\necho '<<<'\n${text}`);
     const printed = execFileSync('bash', [file], { encoding: 'utf8', timeout: WAIT_LIMIT_MS, env });
     if (['settings', 'choose'].includes(name)) script.push(text);
+    if (name === 'returned') script.push(text.slice(0, text.indexOf('\n')));
     if (name === 'account') script.push(text.slice(text.indexOf('by_hand()')));
     const answer = printed.slice(printed.lastIndexOf('<<<') + 3);
     assert.doesNotMatch(answer, /ERR|NOPERM|WRONGPASS|NOAUTH|NOREPLICAS|READONLY/, `block ${name}`);
@@ -162,6 +163,8 @@ test('a fenced group is brought up by hand with pollux gone, and given back to p
     const [written, heldBy] = shell('prove').trim().split('\n');
     assert.deepEqual([written, Number(heldBy) >= 1], ['OK', true], `${written} ${heldBy}`);
     assert.deepEqual(await missingOn(master, before), []);
+    shell('returned', { RETURNED: servers.find((server) => server !== master)?.redis.address ?? '' });
+    shell('follow');
     const during = await writeAcknowledged(master, 'during', 2);
     for (const server of servers) assert.deepEqual(await missingOn(server, [...before, ...during]), []);
 
@@ -178,7 +181,7 @@ test('a fenced group is brought up by hand with pollux gone, and given back to p
     shell('leave');
     const onPage = ['10.1.0.11:6379', '10.1.0.12:6379', '10.2.0.11:6379'];
     shell('adopt', {}, new Map(servers.map(({ redis }, at) => [onPage[at] ?? '', redis.address])));
-    for (const { redis } of servers) assert.doesNotMatch(redis.fileText(), /user by-hand /);
+    for (const { redis } of servers) assert.doesNotMatch(redis.fileText(), /user by-hand/);
     await eventually('it is whole', async () => isWhole(await ground.group(GROUP)));
     assert.equal((await ground.group(GROUP)).master?.address, masterAddress);
     for (const server of servers)

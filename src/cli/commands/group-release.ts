@@ -27,10 +27,17 @@ type Target = {
 
 const nameOf = ({ parameters, query }: Target): string => `${query.cluster}/${parameters.group}`;
 
+const MASTER_IN_DOUBT = ['lockedOut', 'steeredByHand', 'secondMaster', 'otherTier'];
+
 /** The commands that make Sentinels monitor the released group. Empty for a group that is not Redis. */
-function monitorLines({ name, kind, master, watchOnly, fromSentinels }: GroupDetail): string[] {
+function monitorLines({ name, kind, master, watchOnly, fromSentinels, alerts }: GroupDetail): string[] {
   if (kind !== 'redis') return [];
   if (master === null) return ['it has no master that Sentinels could monitor'];
+  // Somebody may have promoted another server by hand, as in a break-glass.
+  if (!watchOnly && alerts.some((alert) => MASTER_IN_DOUBT.includes(alert.name ?? '')))
+    return [
+      'pollux does not know which server is the master now: ask the servers with ROLE before Sentinels monitor one',
+    ];
   if (fromSentinels !== undefined)
     return watchOnly ? [] : ['give it back to its Sentinels', ...putBackLines(fromSentinels.sentinels)];
   const { host, port } = splitAddress(master.address);

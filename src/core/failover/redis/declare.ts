@@ -205,7 +205,7 @@ function foreignData(inspected: readonly Inspected[], master: ReplicaId): Proble
     .map(({ replica, inspection }) => ({
       replica,
       code: 'holdsOtherData',
-      message: `holds ${inspection.keys} keys that are not a copy of ${master}'s; they would be lost. Empty it first, or leave it out.`,
+      message: `holds ${inspection.keys} keys that are not a copy of ${master}'s; they would be lost. Empty it first, or leave it out. A slave refuses FLUSHALL, so overwrite it by making it follow ${master} with REPLICAOF.`,
     }));
 }
 
