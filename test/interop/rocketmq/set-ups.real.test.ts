@@ -3,6 +3,7 @@ import { long } from '../../support/long.ts';
 import { named } from '../../support/named.ts';
 import { testRows } from './row-tests.ts';
 import { CONTROLLER_ROWS } from './rows/controller.ts';
+import { DISASTER_ROW } from './rows/disaster.ts';
 import { EPOCH_ROWS } from './rows/epochs.ts';
 import { GRPC_PROXY_ROWS } from './rows/grpc-proxy.ts';
 import { LIMIT_ROWS } from './rows/limits.ts';
@@ -20,6 +21,7 @@ import { SPRING_ROWS } from './rows/spring.ts';
 
 const rows = [
   ...LOST_IDC_ROWS,
+  DISASTER_ROW,
   ...SPRING_ROWS,
   ...LIMIT_ROWS,
   NEAR_SHORT_ROW,

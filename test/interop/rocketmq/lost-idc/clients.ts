@@ -46,13 +46,26 @@ export class SetClients {
   /** Returns when every producer sends, and every group keeps up. */
   async start(): Promise<void> {
     const topic = topicOf(this.set);
-    for (const { name, idcs } of this.#groups)
-      for (const idc of idcs)
-        await this.#agents[idc].join(name, { group: name, topic, style: 'together', allocation: 'stock' });
+    await this.#joinAll();
     for (const { agent, name } of Object.values(this.producers))
       await agent.ask('produce', name, topic, SEND_INTERVAL_MS);
     await this.awaitWrites(IDCS);
     await this.awaitReads(IDCS);
+  }
+
+  async #joinAll(): Promise<void> {
+    const topic = topicOf(this.set);
+    for (const { name, idcs } of this.#groups)
+      for (const idc of idcs)
+        await this.#agents[idc].join(name, { group: name, topic, style: 'together', allocation: 'stock' });
+  }
+
+  /** Stops all consumers while `work` runs. It gets the names of their groups. */
+  async withoutConsumers(work: (groups: readonly string[]) => Promise<void>): Promise<void> {
+    for (const { name, idcs } of this.#groups)
+      for (const idc of idcs) await this.#agents[idc].ask('close', name);
+    await work(this.#groups.map(({ name }) => name));
+    await this.#joinAll();
   }
 
   awaitWrites(idcs: readonly Idc[]): Promise<void> {
