@@ -42,7 +42,8 @@ async function keepsThePromise(seed: number, minutes: number): Promise<void> {
 }
 
 describe('the tier says what its clients get, and loses nothing', NEEDS_JAVA, () => {
-  test('for three minutes', () => keepsThePromise(2603, 3));
+  // This seed begins with a second fault during the loss of an IDC, and then fails a RocketMQ master.
+  test('for three minutes', () => keepsThePromise(36_145, 3));
 
   test('for the chosen seed and time', long('soak'), () =>
     keepsThePromise(variables.SOAK_SEED, variables.SOAK_MINUTES),
