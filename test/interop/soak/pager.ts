@@ -14,8 +14,6 @@ const bodySchema = z.object({
     name: z.string(),
     severity: z.string(),
     group: z.string().optional(),
-    idc: z.string().optional(),
-    node: z.string().optional(),
     message: z.string(),
   }),
 });
@@ -39,7 +37,8 @@ function callOf({ type, data }: z.infer<typeof bodySchema>): ReceivedCall {
     id,
     name,
     isRaised: type !== 'alert.cleared',
-    about: data.idc ?? data.group?.split('/').at(-1) ?? data.node ?? '',
+    // The id of an alert about a node or an IDC ends with that name.
+    about: (data.group ?? id).split('/').at(-1) ?? '',
     stopped: HOLDERS.filter((holder) => listed.includes(holder)),
     message,
   };
