@@ -14,6 +14,8 @@ const IDC_JUDGED_MS = 10_000;
  * a planned one, the new master is at first the only broker in sync.
  */
 const SLAVE_FOLLOWS_MS = 12_000;
+/** A burst or one large value can keep a healthy master busy for a few seconds, which is no outage. */
+const BURST_MS = 7_000;
 /**
  * How long the consequences of a lost IDC are still withheld once it is back. The time is short if the IDC returned
  * before its own page was due, because the operators then know nothing of the outage.
@@ -71,11 +73,16 @@ function waitMsOf(alert: Alert, isIdcInDoubt: boolean): number {
   // Every restart of a server or a node raises some warnings for a moment.
   if (!isCritical(alert)) return NOTIFICATION_LIMITS.operatorsWarningMs;
   if (isNamed(alert, 'idcLost')) return IDC_PAGED_AFTER_MS;
-  if (!mayFollowLostIdc(alert)) return 0;
+  const passesMs = passesByItselfMs(alert);
+  if (!mayFollowLostIdc(alert)) return passesMs;
   const causeKnownMs = isIdcInDoubt ? NODE_SILENT_MS + IDC_JUDGED_MS : NODE_SILENT_MS;
-  return isNamed(alert, 'tooFewInSync', 'noRemoteMember')
-    ? Math.max(causeKnownMs, SLAVE_FOLLOWS_MS)
-    : causeKnownMs;
+  return Math.max(causeKnownMs, passesMs);
+}
+
+/** For how long a healthy group can have this critical alert. */
+function passesByItselfMs(alert: Alert): number {
+  if (isNamed(alert, 'tooFewInSync', 'noRemoteMember')) return SLAVE_FOLLOWS_MS;
+  return isNamed(alert, 'masterBusy') ? BURST_MS : 0;
 }
 
 /** One line for each kind of alert that follows from the alert `id`, the most severe first. */
