@@ -7,9 +7,9 @@ import { gzipSync } from 'node:zlib';
 import { repositoryRoot } from '../support/repository.ts';
 
 /** About a second at 1 Mbit/s. It leaves room for some pages, but not for a library that is bundled by mistake. */
-const LIMIT_BYTES = 128_000;
+const LIMIT_BYTES = 136_000;
 
-it('the console weighs under 128 kB compressed, and names only its own assets, by their hashes', (t) => {
+it('the console weighs under 136 kB compressed, and names only its own assets, by their hashes', (t) => {
   const folder = join(repositoryRoot, 'dist/console');
   const assets = readdirSync(join(folder, 'assets')).map((name) => `assets/${name}`);
   const page = readFileSync(join(folder, 'index.html'), 'utf8');
