@@ -45,7 +45,10 @@ async function messageOf({ of, action, here, log }: Settling, id: string): Promi
 }
 
 /** The command that records these letters as settled, or the refusal that it would get for lack of room. */
-function commandFor({ of: { consumerGroup }, here, log }: Settling, ids: readonly string[]): Result<Command> {
+function settlingCommandOf(
+  { of: { consumerGroup }, here, log }: Settling,
+  ids: readonly string[],
+): Result<Command> {
   const { topicId, oldest, settled } = log;
   const { key } = here.external;
   const added = { offsets: ids.map(offsetOf), oldest };
@@ -64,7 +67,7 @@ function commandFor({ of: { consumerGroup }, here, log }: Settling, ids: readonl
 }
 
 async function noteSettled(settling: Settling, ids: readonly string[]): Promise<Result<unknown>> {
-  const command = commandFor(settling, ids);
+  const command = settlingCommandOf(settling, ids);
   return command.ok ? settling.node.propose(command.value) : command;
 }
 
@@ -131,7 +134,7 @@ async function settleAt(here: AtPlace, order: Order): Promise<Result<unknown>> {
     const found = await messageOf(settling, id);
     if (!found.ok) return found;
   }
-  const command = commandFor(settling, ids);
+  const command = settlingCommandOf(settling, ids);
   if (!command.ok) return command;
   return order.action === 'resend' ? resend(settling) : noteSettled(settling, ids);
 }

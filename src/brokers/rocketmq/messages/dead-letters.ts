@@ -69,7 +69,7 @@ function letterOf(set: string, message: StoredMessage, isWhole = false): DeadLet
 }
 
 /** The command that records these letters as settled, or the refusal that it would get for lack of room. */
-function commandFor(
+function settlingCommandOf(
   { place, facts, record, settled, minOffset }: Queue,
   consumerGroup: string,
   letters: readonly StoredMessage[],
@@ -159,7 +159,7 @@ export class RocketmqLetters {
       if (!found.ok) return found;
       letters.push(found.value);
     }
-    const command = commandFor(queue, consumerGroup, letters);
+    const command = settlingCommandOf(queue, consumerGroup, letters);
     if (!command.ok) return command;
     const again = 'Letters that were sent before this are still listed, and would be sent twice.';
     if (action === 'resend') {
