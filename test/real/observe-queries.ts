@@ -22,8 +22,8 @@ const rulesSchema = z.object({
         z.object({
           alert: z.string(),
           expr: z.string(),
-          /** A rule without it passes on the severity of pollux's own alert. */
-          labels: z.object({ severity: z.enum(['warning', 'critical']) }).optional(),
+          /** A rule without a severity passes on that of pollux's own alert. */
+          labels: z.object({ severity: z.enum(['warning', 'critical']).optional() }).optional(),
           /** The description is the next step. */
           annotations: z.object({ summary: z.string().min(1), description: z.string().min(1) }),
         }),
