@@ -4,9 +4,14 @@ import { LIMITS } from '../core/primitives/limits.ts';
 import { firstNames } from '../core/primitives/lists.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import type { Command } from '../core/state/command.ts';
+import type { MetadataState } from '../core/state/state.ts';
+import { SUCCESSION_LEVEL } from '../core/state/tier/succession-state.ts';
 import type { RestoreStep } from './restore-plan.ts';
 
 const SERVERS_NAMED = 3;
+
+/** The nodes of an older release do not know the request for a test. */
+export const canTestServers = ({ featureLevel }: MetadataState): boolean => featureLevel >= SUCCESSION_LEVEL;
 
 export const restoresRedisGroup = (
   command: Command | null,

@@ -8,12 +8,11 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
 import { type Backup, type BackupHeader, parseBackup, storeBackup } from '../../backup/backup-file.ts';
 import { planRestore, type RestorePlan, type RestoreStep } from '../../backup/restore-plan.ts';
-import { judgeServerTests, stepsToTest } from '../../backup/server-tests.ts';
+import { canTestServers, judgeServerTests, stepsToTest } from '../../backup/server-tests.ts';
 import type { ServerTest } from '../../contract/backup.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
-import { SUCCESSION_LEVEL } from '../../core/state/tier/succession-state.ts';
 import type { AdminClient, AdminFailure } from '../../sdk/admin-client.ts';
 import { orFail } from '../ask.ts';
 import { downloadBackup } from '../backup-download.ts';
@@ -143,7 +142,7 @@ async function testServers(
   const untested = (why: string) => accepted([`The steering secret was not tested, because ${why}.`]);
   const tests: ServerTest[] = [];
   for (const steps of batchesOf(stepsToTest(plan.steps))) {
-    if (state.featureLevel < SUCCESSION_LEVEL) return untested('these nodes use an older feature level');
+    if (!canTestServers(state)) return untested('these nodes use an older feature level');
     const answer = await client.call('restore', { body: { tierId: header.tierId, steps, testOnly: true } });
     if (!answer.ok && answer.failure.kind === 'refused' && answer.failure.refusal.code === 'notPermitted')
       return untested('that needs a token which may restore');

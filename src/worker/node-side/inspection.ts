@@ -100,9 +100,7 @@ function idcsOf({ nodeApi, nodesFor }: NodeSide): InspectionPlan['idcs'] {
 function* planOf(side: NodeSide, probesAllSets: boolean): Steps<InspectionPlan> {
   const { nodeApi } = side;
   const explained = new Set(
-    nodeApi
-      .alerts()
-      .flatMap((alert) => (explainsFailedProbes(alert) ? (alert.subject.group ?? []) : [])),
+    nodeApi.alerts().flatMap((alert) => (explainsFailedProbes(alert) ? (alert.subject.group ?? []) : [])),
   );
   const groups: PlannedGroup[] = [];
   for (const group of groupsWithTopics(side)) {
