@@ -146,8 +146,10 @@ function nextSyncStateSetEpoch(
   { master, masterEpoch }: BrokerSetElect,
 ): number {
   // Such a master epoch counts seconds. Half of it fits above the cap, and still exceeds that of any earlier restore.
-  if (store.featureLevel >= SUCCESSION_LEVEL && set.unproven && followsRestore(masterEpoch))
-    return Math.max(set.syncStateSetEpoch, HIGHEST_LEAP + Math.floor(masterEpoch / 2)) + 1;
+  if (store.featureLevel >= SUCCESSION_LEVEL && set.unproven && followsRestore(masterEpoch)) {
+    const seconds = Math.min(masterEpoch, LIMITS.restoredEpoch);
+    return Math.max(set.syncStateSetEpoch, HIGHEST_LEAP + Math.floor(seconds / 2)) + 1;
+  }
   const hadALifeBefore = set.brokers.get(master)?.registerCheckCode === null;
   const leap = hadALifeBefore ? Math.min(masterEpoch * CHANGES_PER_EPOCH, HIGHEST_LEAP) : 0;
   return Math.max(set.syncStateSetEpoch, leap) + 1;

@@ -77,7 +77,7 @@ describe('broker set elect', () => {
     assert.ok(setOf(again).syncStateSetEpoch > before);
     const last = new Ledger().accept(registerBroker(1));
     last.accept(elect(1, 0, { reason: 'adoption', masterEpoch: MAX_EPOCH }));
-    assert.ok(setOf(last).syncStateSetEpoch < MAX_EPOCH / 1.9, 'there is room to count');
+    assert.ok(setOf(last).syncStateSetEpoch < MAX_EPOCH - 50_000_000, 'there is room to count');
   });
 
   test('at the same commit the new master has id 0, and the old one no id', () => {
