@@ -13,7 +13,7 @@ import { type Reader, withReader } from './reader.ts';
 
 const SEED = Number(process.env['HISTORY_SEED'] ?? 65);
 const CODECS = ['none', 'gzip', 'snappy', 'lz4', ...('zstdDecompressSync' in zlib ? ['zstd'] : [])].join();
-const LIVE = 'ledger';
+const LIVE = 'postings';
 const COMPACTED = 'balances';
 
 const digest = (bytes: Buffer | null | undefined): string =>
