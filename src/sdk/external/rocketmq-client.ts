@@ -5,6 +5,7 @@ import { OWN_PROPERTY, ownFieldsOf, RESENT_PROPERTY } from '../../brokers/rocket
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { isTag, TAG_PROPERTY, tagOf } from '../../core/primitives/tags.ts';
 import { pause } from '../limits.ts';
+import { requirePackage } from '../optional-packages.ts';
 import { describeError } from '../sdk-event.ts';
 import type { ReceivedMessage } from '../stream-message.ts';
 import { EXTERNAL_LIMITS, type ExternalOptions, type Outgoing, type Place } from './port.ts';
@@ -14,16 +15,17 @@ type Client = Producer | SimpleConsumer;
 
 const ignore = (): void => undefined;
 
+export const ROCKETMQ_PACKAGE = 'rocketmq-client-nodejs';
+
 export async function loadRocketmq(): Promise<Result<RocketmqLibrary>> {
-  // A bundler must not demand the package from applications that use no RocketMQ.
-  const name = 'rocketmq-client-nodejs';
   try {
-    const loaded = await import(name);
-    return accepted(loaded.default ?? loaded);
+    return accepted(requirePackage<RocketmqLibrary>(ROCKETMQ_PACKAGE));
   } catch (error) {
+    // The further lines list the modules that have asked for the package.
+    const [cause] = describeError(error).split('\n');
     return refused(
       'notRunning',
-      `A topic on RocketMQ needs the package ${name}. Run: npm install ${name} (${describeError(error)})`,
+      `A topic on RocketMQ needs the package ${ROCKETMQ_PACKAGE}. Run: npm install ${ROCKETMQ_PACKAGE} (${cause})`,
     );
   }
 }

@@ -2,12 +2,12 @@
  * Reads one topic through RocketMQ's gRPC proxy. The broker hides a fetched message for a while, and gives it out again
  * unless it is acknowledged. So the source keeps extending that time for the messages that it holds.
  */
-import { createRequire } from 'node:module';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { MessageQueue, MessageView, SimpleConsumer } from 'rocketmq-client-nodejs';
 import { DECOMPRESSION_LIMITS } from '../../core/primitives/decompression-limits.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
 import { tagExpression } from '../../core/primitives/tags.ts';
+import { requirePackage } from '../optional-packages.ts';
 import { EXTERNAL_LIMITS, type ExternalOptions, type Fetched, type OpenSource, type Source } from './port.ts';
 import { decompressedMessageOf, withoutDecompression } from './rocketmq-bodies.ts';
 import {
@@ -185,10 +185,8 @@ class RocketmqSource implements Source {
   /** The client offers this request only to its own push consumer. */
   async #forward(client: SimpleConsumer, view: MessageView, attempts: number): Promise<void> {
     const { StatusChecker } = this.#library;
-    const { createResource }: Utilities = createRequire(import.meta.url)(
-      'rocketmq-client-nodejs/dist/util/index.js',
-    );
-    const messages: Messages = createRequire(import.meta.url)(
+    const { createResource } = requirePackage<Utilities>('rocketmq-client-nodejs/dist/util/index.js');
+    const messages = requirePackage<Messages>(
       'rocketmq-client-nodejs/proto/apache/rocketmq/v2/service_pb.js',
     );
     const request = new messages.ForwardMessageToDeadLetterQueueRequest()

@@ -1,23 +1,21 @@
 /** Loads the Kafka library, which is an optional peer, and replaces those of its decoders that are faulty. */
 import type { API, Reader } from '@platformatic/kafka';
 import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
+import { importKafka, KAFKA_PACKAGE } from './library-source.ts';
 
 export type KafkaLibrary = typeof import('@platformatic/kafka');
 
 let loaded: KafkaLibrary | undefined;
 
 export async function loadKafka(): Promise<Result<KafkaLibrary>> {
-  // The name is in a variable so that bundlers do not follow the import. Otherwise applications that use no Kafka would
-  // need the package too.
-  const name = '@platformatic/kafka';
   try {
-    const library: KafkaLibrary = loaded ?? (await import(name));
+    const library = loaded ?? (await importKafka());
     loaded = library;
     return accepted(library);
   } catch (error) {
     return refused(
       'notRunning',
-      `A topic on Kafka needs the package ${name}. Run: npm install ${name}@1 (${causeOf(error)})`,
+      `A topic on Kafka needs the package ${KAFKA_PACKAGE}. Run: npm install ${KAFKA_PACKAGE}@1 (${causeOf(error)})`,
     );
   }
 }
