@@ -31,6 +31,7 @@ const mayImport = {
   'src/core/alerts': core('primitives'),
   'src/core/raft': core('primitives'),
   'src/core/streams': core('primitives'),
+  'src/core/broker-config': core('primitives'),
   'src/core/state': [...core('primitives', 'access', 'streams'), ...npm('zod')],
   'src/core/detection': [...core('primitives', 'state'), ...npm('zod')],
   'src/core/routing': core('primitives', 'streams', 'state'),
@@ -167,7 +168,7 @@ const mayImport = {
   'src/cli': [
     '^src/reports/',
     outbound,
-    ...core('primitives', 'access', 'alerts', 'streams'),
+    ...core('primitives', 'access', 'alerts', 'streams', 'broker-config'),
     '^src/contract/',
     '^src/sdk/(admin-client|request-lines)',
     '^src/redis/template-lines',

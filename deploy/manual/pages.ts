@@ -1,6 +1,7 @@
 /** The generated pages of the manual and the chart's alert rules, by their path from the root of the project. */
 import { readFileSync } from 'node:fs';
 import { alertsPage } from './alerts-page.ts';
+import { brokerSettingsPage } from './broker-settings-page.ts';
 import { commandsPage } from './commands-page.ts';
 import { configurationPage } from './configuration-page.ts';
 import { applicationFilePage, groupsFilePage } from './file-pages.ts';
@@ -23,5 +24,6 @@ export const GENERATED_PAGES: Readonly<Record<string, () => string | Promise<str
   'docs/reference/groups-file.md': groupsFilePage,
   'docs/reference/limits.md': limitsPage,
   'docs/reference/metrics.md': metricsPage,
+  'docs/reference/rocketmq-settings.md': brokerSettingsPage,
   'docs/reference/roles.md': rolesPage,
 };

@@ -17,6 +17,7 @@ import { done, failed } from '../outcome.ts';
 import { type Subcommand, subcommands } from '../register.ts';
 import { facts, type Paint, section, table } from '../terminal.ts';
 import { alertSection, protectionSection, timeText } from '../words.ts';
+import { brokerSetConfig } from './broker-set-config.ts';
 
 /** `pollux broker-set elect`: like `mqadmin electMaster`, but needs a token and records who asked. */
 const brokerSetElect: Subcommand = (register) =>
@@ -418,6 +419,7 @@ function registrationText(paint: Paint, { registration }: BrokerAnswer): string 
 export const brokerSet = subcommands(
   brokerSetList,
   brokerSetShow,
+  brokerSetConfig,
   brokerSetSet,
   brokerSetElect,
   brokerSetHistory,

@@ -11,7 +11,7 @@ export const UNDECODED = '\ufffd';
  * Detects a file's encoding. Windows tools save UTF-16, usually with a byte order mark. Without one, it shows as a
  * 0 in every second byte.
  */
-function encodingOf(bytes: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
+export function encodingOf(bytes: Uint8Array): 'utf-8' | 'utf-16le' | 'utf-16be' {
   const [first, second, third, fourth] = bytes;
   if ((first === 0xff && second === 0xfe) || (second === 0 && fourth === 0)) return 'utf-16le';
   if ((first === 0xfe && second === 0xff) || (first === 0 && third === 0)) return 'utf-16be';

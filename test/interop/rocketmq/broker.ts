@@ -3,6 +3,8 @@
 import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { connectorOf } from '../../../src/brokers/rocketmq/requests.ts';
+import { advisedLines, PERIODS } from '../../../src/core/broker-config/advised.ts';
+import { parseRelease, RECOMMENDED_RELEASE } from '../../../src/core/broker-config/releases.ts';
 import type { Host } from '../../support/sites.ts';
 import { type BrokerExtras, CLUSTER, type Idc, type Settings } from './ground.ts';
 import { BROKER_HOOK, type Jars, VERSIONS } from './jars.ts';
@@ -24,25 +26,39 @@ export type BrokerPlace = BrokerExtras & {
   readonly times: BrokerTimes;
 };
 
-/** The manual's settings for brokers with our store plug-in. */
-export const ADVISED_BROKER = {
-  allAckInSyncStateSet: true,
-  minInSyncReplicas: 1,
-  registerBrokerTimeoutMills: 3_000,
-  connectTimeoutMillis: 1_000,
-} as const;
-const WITH_PLUG_IN = { messageStorePlugIn: 'pollux.rocketmq.LosslessPlugIn', ...ADVISED_BROKER } as const;
-const WITHOUT_PLUG_IN = { allAckInSyncStateSet: true, minInSyncReplicas: 2 } as const;
-/** Shorter periods than the defaults, so that a row of a few seconds waits for no timer of fifteen. */
-const SHORT = {
-  controllerHeartBeatTimeoutMills: 3_000,
-  syncBrokerMetadataPeriod: 1_000,
-  syncControllerMetadataPeriod: 2_000,
-  checkSyncStateSetPeriod: 1_000,
-  haMaxTimeSlaveNotCatchup: 3_000,
-  haSendHeartbeatInterval: 1_000,
-  registerNameServerPeriod: 10_000,
-} as const;
+/** Every broker is advised as one of the manual's set of three. A row whose set needs other values names them. */
+function advisedSettings({
+  hasPlugIn = false,
+  version,
+}: Pick<BrokerPlace, 'hasPlugIn' | 'version'>): Settings {
+  const release = parseRelease(VERSIONS[version]) ?? RECOMMENDED_RELEASE;
+  const lines = advisedLines({ release, hasPlugIn, brokersByIdc: [2, 1], onShortage: 'degrade', nodes: 3 });
+  return Object.fromEntries([...lines].flatMap(([name, value]) => (value === null ? [] : [[name, value]])));
+}
+
+const only = (settings: Settings, isKept: (name: string) => boolean): Settings =>
+  Object.fromEntries(Object.entries(settings).filter(([name]) => isKept(name)));
+
+const isPeriod = (name: string): boolean => PERIODS.some((period) => period.name === name);
+/** These two periods limit the wait for a lost node. Brokers without the plug-in keep RocketMQ's defaults, which rows measure. */
+const isNodeTimeout = (name: string): boolean =>
+  ['registerBrokerTimeoutMills', 'connectTimeoutMillis'].includes(name);
+
+/** Makes a broker without the plug-in acknowledge and register like one that has it. */
+export const ADVISED_BROKER = only(
+  advisedSettings({ hasPlugIn: true, version: 'newest' }),
+  (name) => isNodeTimeout(name) || ['allAckInSyncStateSet', 'minInSyncReplicas'].includes(name),
+);
+
+/** The advised settings that a broker gets. With fixed roles, those are only periods. */
+function advisedFor(place: BrokerPlace): Settings {
+  return only(advisedSettings(place), (name) => {
+    if (isNodeTimeout(name)) return place.hasPlugIn === true;
+    if (isPeriod(name)) return place.times === 'short';
+    return name === 'haHousekeepingInterval' || place.fixedRoles !== true;
+  });
+}
+
 const SMALL = {
   mappedFileSizeCommitLog: 16_777_216,
   mappedFileSizeConsumeQueue: 200_000,
@@ -61,15 +77,9 @@ const SMALL = {
   diskMaxUsedSpaceRatio: 98,
 } as const;
 
-/**
- * From 5.4.0 on, a master without the plug-in drops a slave whose connection closes, without its controller's consent. Such a
- * master must therefore keep a silent connection open.
- */
-function housekeepingOf({ hasPlugIn, version, times }: BrokerPlace): Settings {
-  if (hasPlugIn) return {};
-  if (version === 'newest') return { haHousekeepingInterval: 86_400_000 };
-  return times === 'short' ? { haHousekeepingInterval: 4_000 } : {};
-}
+/** A row of a few seconds cannot wait 20 s until an older broker closes a silent connection. */
+const housekeepingOf = ({ hasPlugIn, version, times }: BrokerPlace): Settings =>
+  !hasPlugIn && version !== 'newest' && times === 'short' ? { haHousekeepingInterval: 4_000 } : {};
 
 /** By default a broker also accepts TLS, and making a certificate for that takes more than half of its start. */
 function tlsModeFor(properties: Settings = {}): Settings {
@@ -107,14 +117,7 @@ export class Broker {
     const role =
       place.fixedRoles === true
         ? { brokerId: position, brokerRole: position === 0 ? 'ASYNC_MASTER' : 'SLAVE' }
-        : {
-            brokerId: -1,
-            brokerRole: 'SLAVE',
-            enableControllerMode: true,
-            controllerAddr: place.controllers,
-            totalReplicas: 3,
-            ...(place.hasPlugIn ? WITH_PLUG_IN : WITHOUT_PLUG_IN),
-          };
+        : { controllerAddr: place.controllers, totalReplicas: 3 };
     const settings = {
       brokerClusterName: CLUSTER,
       brokerName: place.set,
@@ -128,7 +131,7 @@ export class Broker {
       waitTimeMillsInSendQueue: 3_000,
       storePathRootDir: this.#directory,
       storePathCommitLog: join(this.#directory, 'commitlog'),
-      ...(place.times === 'short' ? SHORT : {}),
+      ...advisedFor(place),
       ...housekeepingOf(place),
       ...SMALL,
       ...(typeof further === 'function' ? further(position) : further),

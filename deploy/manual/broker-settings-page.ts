@@ -1,0 +1,56 @@
+/** Generates the manual's page of the settings that RocketMQ's brokers need. */
+
+import { type Advice, ALL_ADVICE } from '../../src/core/broker-config/advised.ts';
+import { code, pageTitle, table } from './markdown.ts';
+
+const valueText = (value: string | number | boolean): string =>
+  value === '' ? 'empty' : code(String(value));
+
+function advisedCell(advice: Advice): string {
+  const { name, value, also, when } = advice;
+  const isAlternative = ALL_ADVICE.find((other) => other.name === name) !== advice;
+  const condition = when?.text ?? (isAlternative ? 'otherwise' : null);
+  const values = `${value === null ? 'all nodes, separated by `;`' : valueText(value)}${also ? `, or ${also.text}` : ''}`;
+  return condition === null ? values : `*${condition}:* ${values}`;
+}
+
+function costCell({ cost, level }: Advice): string {
+  const text = typeof cost === 'string' ? cost : `*Lower:* ${cost.lower} *Higher:* ${cost.higher}`;
+  return level === 'problem' ? `**Problem.** ${text}` : text;
+}
+
+const INTRODUCTION = `These settings are for brokers that pollux fails over. They depend on the release, on [the plug-in](../guides/rocketmq-plug-in.md),
+on the number of the set's brokers in each IDC, and on the set's policy. A broker with a fixed role needs only \`namesrvAddr\`.
+
+## Print and check a file
+
+    pollux broker-set config --name-servers '10.1.0.5:9876;10.2.0.5:9876;10.3.0.5:9876' >> broker.conf
+    pollux broker-set config broker.conf
+
+Neither command needs a tier. Both assume three brokers in two IDCs with the plug-in, and
+[options](commands.md#pollux-broker-set-config) describe other sets. The first command leaves out the settings whose default is right.
+
+The second command reads the file as the broker does: the last line of a key counts, and a space or a comment after a number or
+after \`true\` makes the broker ignore that value. It prints the cost of each wrong value, and exits with 1 if it finds a problem.
+
+A broker's IDC is not in its file. Start the broker with \`-Drocketmq.zone=IDC\`, or give the nodes \`addressRanges\`.
+
+## Advised settings
+A *problem* can lose messages, stop writes or keep the broker from starting. The other wrong values cost time in a failure.
+Periods are in milliseconds.
+`;
+
+export const brokerSettingsPage = (): string =>
+  [
+    pageTitle("Settings of RocketMQ's brokers", 'src/core/broker-config/advised.ts'),
+    INTRODUCTION,
+    table(
+      ['setting', "RocketMQ's default", 'advised', 'cost of a wrong value'],
+      ALL_ADVICE.map((advice) => [
+        code(advice.name),
+        valueText(advice.fallback),
+        advisedCell(advice),
+        costCell(advice),
+      ]),
+    ),
+  ].join('\n');
