@@ -38,6 +38,12 @@ import { alertOnRetained } from './retained.ts';
 const COLLECTION_MS = 1_000;
 
 /**
+ * An adoption has to read every server, and it also opens the first connections and writes each server's users and
+ * settings. On a busy host that takes seconds, which is no reason to page.
+ */
+const ADOPTION_COLLECTION_MS = 8_000;
+
+/**
  * Even when a candidate is proven complete, wait for fences in flight until this long after the phase began. Only
  * servers whose offset was read can start the new epoch in the sync set, and with too few the group would be degraded
  * at once.
@@ -136,6 +142,11 @@ function dropouts(
   );
 }
 
+function collectionMsOf(group: BrokerGroup, { reason, unsafe }: Fencing): number {
+  const needsEveryServer = reason === 'adoption' && !unsafe && !isBeingRestored(group);
+  return needsEveryServer ? ADOPTION_COLLECTION_MS : COLLECTION_MS;
+}
+
 /** Failover step "choose": finds a candidate that provably holds every acknowledged write. */
 function choose(context: Context, group: BrokerGroup, phase: Fencing, run: GroupRun, now: Instant): void {
   const reads: ServerRead[] = [...run.reads].map(([replica, report]) => ({
@@ -152,6 +163,7 @@ function choose(context: Context, group: BrokerGroup, phase: Fencing, run: Group
   }
   const areOthersRead = lost.length > 0 && lost.length + reads.length === group.replicas.length;
   const wished = isTakenBack(context.state(), group) ? { ...phase, preferred: group.master } : phase;
+  const waitedMs = now.monotonicMs - run.phaseSinceMs;
   const choice = chooseEligible({
     group: { ...asLastSeen(group, run), phase: wished },
     reads,
@@ -161,12 +173,10 @@ function choose(context: Context, group: BrokerGroup, phase: Fencing, run: Group
     avoided: new Set(context.state().idcStates.keys()),
     closedSites: closedSites(context.state(), phase.reason),
     collectionOver:
-      areOthersRead ||
-      (now.monotonicMs - run.phaseSinceMs > COLLECTION_MS && !isBeingRead(context, group, run, now)),
+      areOthersRead || (waitedMs > collectionMsOf(group, phase) && !isBeingRead(context, group, run, now)),
   });
   if (choice.kind === 'promote') {
     context.alerts.clear(['unprovable', 'automaticStopped'], aboutGroup(group.key));
-    const waitedMs = now.monotonicMs - run.phaseSinceMs;
     if (waitedMs < LATE_READS_MS && !areOthersRead && isBeingRead(context, group, run, now)) return;
     promote(context, group, phase, run, choice, reads, now);
     return;

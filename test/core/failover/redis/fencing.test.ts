@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { adoptedGroup, KEY } from './adopted-group.ts';
+import { addRequest, adoptedGroup, GroupTier, KEY } from './adopted-group.ts';
 import { A2, B1, M } from './fake-servers.ts';
 
 test('a fenced master that comes back unchanged before anybody was promoted reigns on, one epoch later', () => {
@@ -30,6 +30,17 @@ test('nothing is promoted while too few are read, and the alert says what is mis
   tier.until(() => tier.phase() === 'active 2', 'a new epoch', 3_000);
   tier.tier.run(200);
   assert.ok(!tier.alerts.includes('unprovable'));
+});
+
+test('an adoption that waits a few seconds for a server pages nobody, and one that stalls does', () => {
+  const tier = new GroupTier();
+  tier.servers.of(B1).answers.set('revoke', { kind: 'failed', reason: 'unreachable', detail: 'timeout' });
+  assert.equal(tier.ask(addRequest()).ok, true);
+  tier.tier.run(5_000);
+  assert.equal(tier.phase(), 'fencing 1');
+  assert.ok(!tier.alerts.includes('unprovable'));
+  tier.until(() => tier.alerts.includes('unprovable'), 'alert', 5_000);
+  assert.match(tier.alert('unprovable'), /not read: .*b1/);
 });
 
 test('with a proof in hand, a member that is being read is waited for: the new epoch need not begin degraded', () => {
