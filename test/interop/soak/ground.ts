@@ -90,7 +90,7 @@ async function startRedisGround(sites: Sites, heaps: LiveHeaps, pager: Pager): P
     redisConfig: [
       ...DURABLE,
       `maxclients ${MAX_CLIENTS}`,
-      `user ${CARELESS_USER.username} on >${CARELESS_USER.password} +@all`,
+      `user ${CARELESS_USER.username} on >${CARELESS_USER.password} ~* +@all`,
     ],
     machineFor,
     tier: {

@@ -5,6 +5,7 @@ import { injectFault } from '../../../support/disk-fault.ts';
 import { IDCS } from '../../../support/ground.ts';
 import type { Server, Target } from '../ground.ts';
 import { GROUP_NAMES, HOLDERS, MAX_CLIENTS, SET_NAMES } from '../layout.ts';
+import { messageOf } from '../recorder.ts';
 import { pick, type Scene } from '../scene.ts';
 import { atNode, atServer, carelessClientOf, type Damage, type Inject, redisMastersOf } from './targets.ts';
 
@@ -17,10 +18,16 @@ const LEAK_PAUSE_MS = 500;
 
 /** Writes large values without waiting for slaves, until the returned function is called. */
 function startImport(scene: Scene, master: Server): () => void {
+  const { recorder } = scene;
   const client = carelessClientOf(scene, master);
   const value = 'x'.repeat(IMPORT.valueBytes);
-  // The master may refuse writes, or lose its role.
-  const timer = setInterval(() => client.set('import', value).catch(() => undefined), IMPORT.pauseMs);
+  // The master may refuse writes, or lose its role. But without the permission to write, the fault would be no fault.
+  const onError = (error: unknown): void => {
+    if (!messageOf(error).startsWith('NOPERM')) return;
+    recorder.timeline.stuck.push({ atMs: recorder.now(), text: `the import failed: ${messageOf(error)}` });
+    clearInterval(timer);
+  };
+  const timer = setInterval(() => client.set('import', value).catch(onError), IMPORT.pauseMs);
   return () => {
     clearInterval(timer);
     client.disconnect();
