@@ -12,7 +12,6 @@ import { firstNames } from '../primitives/lists.ts';
 import { masterOf } from '../state/queries.ts';
 import { masterBrokerOf } from '../state/rocketmq/broker-set-queries.ts';
 import { idcsOf } from '../state/rotations/report-queries.ts';
-import { stateOfIdc } from '../state/site-moves/drill-queries.ts';
 import type { MetadataState } from '../state/state.ts';
 import type { HealthViews } from './lost-idcs.ts';
 import type { NodeHealth } from './node-health.ts';
@@ -83,8 +82,8 @@ export class IdcPartitionWatch {
     const { alerts, state } = this.#context;
     const { nodes } = this.#views.nodeHealth(now);
     if (nodes.some((node) => node.state === 'unknown')) return;
-    // An evacuated IDC may be disconnected on purpose.
-    const idcs = idcsOf(state()).filter((idc) => stateOfIdc(state(), idc) !== 'drained');
+    // An evacuated IDC counts too, because its clients stay there and now need the line for every write.
+    const idcs = idcsOf(state());
     const pairs = idcs.flatMap((one, at) => idcs.slice(at + 1).map((other): Pair => [one, other]));
     const cut = pairs.filter((pair) => this.#isPartitioned(pair, nodes, now));
     if (!this.#context.leads(now)) return;

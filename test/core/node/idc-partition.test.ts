@@ -1,7 +1,7 @@
 /** Tests that a cut line between the IDCs pages, and that the fault of one node does not. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { nodeName } from '../../../src/core/primitives/identifiers.ts';
+import { nodeName, siteName } from '../../../src/core/primitives/identifiers.ts';
 import { adoptedGroup, type GroupTier } from '../failover/redis/adopted-group.ts';
 import { A2, B1, M } from '../failover/redis/fake-servers.ts';
 import { PLUG_IN, runningSet } from '../failover/rocketmq/set-ups.ts';
@@ -40,6 +40,20 @@ for (const cuts of [
     for (const id of [M, A2, B1]) group.servers.of(id).unreachableFrom.clear();
     group.until(() => messageOf(group) === undefined, 'cleared', 10_000);
   });
+
+test('a cut line pages for the clients that stay in an evacuated IDC', () => {
+  const group = adoptedGroup();
+  const idc = siteName('idc-a');
+  const terms = { groups: null, parallel: 1, resyncs: 1, healthyMs: 0, by: 'eve', wallMs: 1 };
+  group.ask({
+    type: 'propose',
+    command: { type: 'drill.begin', drillId: 'drill-1', kind: 'evacuation', idc, ...terms },
+  });
+  group.until(() => group.tier.loop(WITNESS).state().idcStates.get(idc) === 'drained', 'drained', 15_000);
+  for (const cut of [...SERVERS, 'the peer ports'] as const) CUTS[cut](group);
+  group.until(() => messageOf(group) !== undefined, 'raised', 15_000);
+  assert.match(messageOf(group) ?? '', /Out of reach from idc-a: main\/orders\. Repair/);
+});
 
 for (const cut of ['the peer ports', 'node b from idc-a'] as const)
   test(`a cut of only ${cut} is no partition`, () => {
