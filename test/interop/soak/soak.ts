@@ -6,12 +6,12 @@ import type { Progress } from '../progress.ts';
 import { ACTIONS } from './actions.ts';
 import { FAULTS } from './faults/catalogue.ts';
 import type { SoakGround } from './ground.ts';
-import { lostWrites } from './judge/judge.ts';
+import { brokenRules, lostWrites } from './judge/judge.ts';
 import { startObserver } from './observer.ts';
 import { type Episode, episodesOf, type PlannedFault } from './plan.ts';
 import { messageOf, Recorder } from './recorder.ts';
 import { awaitTier, pick, runningProcedure, type Scene } from './scene.ts';
-import type { Timeline } from './timeline.ts';
+import { seconds, type Timeline } from './timeline.ts';
 import { startGatewayWitness } from './witnesses/gateway.ts';
 import { startRedisWitnesses } from './witnesses/redis.ts';
 import { startRocketmqWitnesses } from './witnesses/rocketmq.ts';
@@ -83,6 +83,18 @@ async function readBack(timeline: Timeline, witnesses: readonly Witnesses[]): Pr
   } while (lostWrites(timeline).length > 0 && performance.now() < deadlineMs);
 }
 
+/** Returns a function that prints each new breach, so that nobody waits an hour for a run that has already failed. */
+function breachAnnouncer(recorder: Recorder, progress: Progress): () => void {
+  const announced = new Set<string>();
+  return () => {
+    for (const { rule, fromMs, text } of brokenRules({ ...recorder.timeline, endMs: recorder.now() })) {
+      const line = `breach of ${rule} at ${seconds(fromMs)}: ${text}`;
+      if (!announced.has(line)) progress(line);
+      announced.add(line);
+    }
+  };
+}
+
 export async function soak(
   ground: SoakGround,
   { seed, minutes }: { readonly seed: number; readonly minutes: number },
@@ -100,12 +112,14 @@ export async function soak(
     const longLivedNode = pick(seededRandom(seed), ground.tier.nodes).name;
     const scene = { ground, recorder, observer, longLivedNode, faultyHosts: new Set<string>() };
     const episodes = episodesOf(seed);
+    const announceBreaches = breachAnnouncer(recorder, progress);
     try {
       await awaitRecovery(scene, witnesses);
       while (recorder.now() < minutes * 60_000) {
         await playEpisode(scene, episodes.next().value);
         await awaitRecovery(scene, witnesses);
         recorder.note('recovered');
+        announceBreaches();
       }
     } catch (error) {
       recorder.timeline.stuck.push({ atMs: recorder.now(), text: messageOf(error) });

@@ -201,8 +201,12 @@ export function processesOf({ resources }: Timeline): ResourceSample[][] {
 
 export type Breach = Finding & { readonly rule: string };
 
-export function judge(timeline: Timeline): Breach[] {
-  const findings = {
+const breachesOf = (findings: Readonly<Record<string, readonly Finding[]>>): Breach[] =>
+  Object.entries(findings).flatMap(([rule, found]) => found.map((finding) => ({ rule, ...finding })));
+
+/** The breaches of the four rules. Unlike losses and leaks, they can be judged while the run goes on. */
+export const brokenRules = (timeline: Timeline): Breach[] =>
+  breachesOf({
     'rule 1': silentOutages(timeline),
     'rule 2': [...silentProcedures(timeline), ...floodsOfCommands(timeline), ...missingRecoveries(timeline)],
     'rule 3': [...alertsWithoutCause(timeline), ...pagesWithoutCause(timeline)],
@@ -210,10 +214,12 @@ export function judge(timeline: Timeline): Breach[] {
       ...unreportedIdc(timeline, fault),
       ...surplusPages(timeline, fault),
     ]),
+  });
+
+export function judge(timeline: Timeline): Breach[] {
+  const ofWholeRun = breachesOf({
     'no loss': losses(timeline),
     'no leak': processesOf(timeline).flatMap(leaksOfProcess),
-  };
-  return Object.entries(findings)
-    .flatMap(([rule, found]) => found.map((finding) => ({ rule, ...finding })))
-    .sort((one, other) => one.fromMs - other.fromMs);
+  });
+  return [...brokenRules(timeline), ...ofWholeRun].sort((one, other) => one.fromMs - other.fromMs);
 }
