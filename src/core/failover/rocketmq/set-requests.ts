@@ -8,17 +8,18 @@ import type { BrokerSetRequest } from '../../leader/requests.ts';
 import { proposeForClient } from '../../leader/rules.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
-import { accepted, type RefusalCode, refused } from '../../primitives/refusal.ts';
+import { accepted, refused } from '../../primitives/refusal.ts';
 import {
   masterBrokerOf,
   stopOfBrokerSet,
   wasNeverMastered,
 } from '../../state/rocketmq/broker-set-queries.ts';
 import type { BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
+import { withSyncStateSet } from '../../state/rocketmq/masters.ts';
 import { firstMaster } from './choose-master.ts';
 import { beginPlannedSearch } from './master-closure.ts';
 import { hasTakenMasterRole } from './master-role.ts';
-import { logAlterRefused } from './records.ts';
+import { heedRefusal, logAlterRefused } from './records.ts';
 import { beginSearch, type JudgeAgain, searchForSuccessor } from './search-master.ts';
 import { isFoundDead, type SetContext, type SetRun } from './set-context.ts';
 
@@ -93,13 +94,12 @@ function alterSyncStateSet(
 ): void {
   const { context } = sets;
   const { name, masterBrokerId, masterEpoch, syncStateSet, syncStateSetEpoch } = request;
-  const refuse = (code: RefusalCode, why: string): void => {
-    const reply = refused(code, why);
+  const refuse = (reply: ReturnType<typeof refused>): void => {
     logAlterRefused(sets, name, masterBrokerId, reply.refusal);
     context.emit({ kind: 'reply', requester, reply });
   };
   if (isFoundDead(sets.run(set, now))) {
-    refuse('brokerNotAlive', `Master ${set.master} of ${name} was found dead by a quorum.`);
+    refuse(refused('brokerNotAlive', `Master ${set.master} of ${name} was found dead by a quorum.`));
     return;
   }
   const dead = syncStateSet.find((id) => {
@@ -107,18 +107,26 @@ function alterSyncStateSet(
     return broker !== undefined && id !== masterBrokerId && !sets.isAlive(sets.refOf(set, broker), now);
   });
   if (dead !== undefined) {
-    refuse('brokerNotAlive', `Broker ${dead} of ${name} has not contacted any node lately.`);
+    refuse(refused('brokerNotAlive', `Broker ${dead} of ${name} has not contacted any node lately.`));
     return;
   }
   if (!masterBrokerOf(set)?.hasPlugIn && dropsByMistake(sets, set, request, now)) {
     const why = `A report about ${name} would take out a living member that was added while it was under way.`;
-    refuse('fencedSyncStateSetEpoch', why);
+    refuse(refused('fencedSyncStateSetEpoch', why));
     return;
   }
   const type = 'brokerSet.alterSyncStateSet' as const;
   const ids = [...syncStateSet].sort((one, other) => one - other);
   const command = { type, name, masterBrokerId, masterEpoch, syncStateSet: ids, syncStateSetEpoch };
-  proposeForClient(context, requester, command);
+  // A stock master that has missed an answer repeats its request with each acknowledgement of a slave, dozens of times a
+  // second. So a change that the state would refuse stays out of the log.
+  const after = withSyncStateSet(set, command);
+  if (after.ok) {
+    proposeForClient(context, requester, command);
+    return;
+  }
+  heedRefusal(sets, command, after.refusal, now);
+  refuse(after);
 }
 
 function electMaster(

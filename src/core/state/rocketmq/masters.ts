@@ -275,7 +275,14 @@ function brokerSetAlterSyncStateSet(
 ): Result<null> {
   const found = requireBrokerSet(store, command.name);
   if (!found.ok) return found;
-  const set = found.value;
+  const after = withSyncStateSet(found.value, command);
+  if (!after.ok) return after;
+  changeBrokerSet(store, after.value);
+  return accepted(null);
+}
+
+/** The broker set after the change of its sync state set, or the refusal of that change. */
+export function withSyncStateSet(set: BrokerSet, command: BrokerSetAlterSyncStateSet): Result<BrokerSet> {
   const judged = judgeSyncStateSet(set, command);
   if (!judged.ok) return judged;
   const after = { ...set, syncStateSet: judged.value, syncStateSetEpoch: set.syncStateSetEpoch + 1 };
@@ -288,8 +295,7 @@ function brokerSetAlterSyncStateSet(
   }
   const brokers = brokersAfterJoining(set, judged.value);
   if (!brokers.ok) return brokers;
-  changeBrokerSet(store, { ...after, brokers: brokers.value, degraded: isDegraded(after) });
-  return accepted(null);
+  return accepted({ ...after, brokers: brokers.value, degraded: isDegraded(after) });
 }
 
 /**

@@ -51,6 +51,15 @@ test('a slave that asks while the set has a master is told of it, and nothing ch
   assert.equal(codeOf(elect(world, 9)), 'invalidReplicas');
 });
 
+test('a master that repeats a refused change of its sync state set does not fill the log', () => {
+  const world = running();
+  const appliedIndex = (): number => world.tier.loop(world.leader).state().appliedIndex;
+  const before = appliedIndex();
+  const codes = Array.from({ length: 20 }, () => codeOf(alter(world, world.set.syncStateSet)));
+  assert.deepEqual(new Set(codes), new Set(['invalidSyncStateSet']));
+  assert.equal(appliedIndex(), before);
+});
+
 test('an operator’s election moves the master, is seen on the node that was asked, and loses nothing', () => {
   const world = running();
   const node = world.tier.follower();
