@@ -11,6 +11,8 @@ export class MasterProgress {
   readonly otherRefusals = new RefusalStreak();
   readonly rejectedConnections = new RefusalStreak();
   sampledMs = Number.NEGATIVE_INFINITY;
+  /** The master's offset at `sampledMs`. */
+  offset = 0n;
 
   constructor(epoch: number) {
     this.epoch = epoch;
@@ -19,6 +21,7 @@ export class MasterProgress {
   note(sample: GroupSample): void {
     const { report, answeredMs } = sample.master;
     this.sampledMs = answeredMs;
+    this.offset = report.offset;
     this.acknowledgements.note(sample);
     // Replication pings move the offset too, but only writes move the count of changes.
     const accepted = report.disk?.unsavedChanges ?? report.offset;

@@ -60,6 +60,17 @@ test('a master that no node reaches is no outage while it feeds its slaves', () 
   assert.deepEqual(namesOf(tier), []);
 });
 
+test('slaves that still receive old writes do not hide the outage of a master that no node reaches', () => {
+  const tier = adoptedGroup();
+  for (const id of [A2, B1]) tier.servers.of(id).lags = true;
+  tier.servers.write();
+  tier.tier.run(1_500);
+  for (const node of NODES) tier.servers.of(M).unreachableFrom.add(node);
+  tier.tier.run(15_000);
+  assert.deepEqual(namesOf(tier), ['takesNoWrites']);
+  assert.match(criticalOf(tier)[0]?.message ?? '', /receive new writes from it\. Check its process/);
+});
+
 test('when all servers are back without data, the only critical alert says first that waiting will not help', () => {
   const tier = adoptedGroup();
   for (const id of [M, A2, B1]) tier.servers.restart(id);

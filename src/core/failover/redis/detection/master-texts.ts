@@ -4,7 +4,6 @@
  */
 
 import { isLockedOut, wasNotAsked } from '../../../detection/evidence.ts';
-import { isReceiving } from '../../../detection/suspicion.ts';
 import type { Context } from '../../../leader/context.ts';
 import { must } from '../../../primitives/assert.ts';
 import { commandFor } from '../../../primitives/command-line.ts';
@@ -12,6 +11,7 @@ import type { ReplicaId } from '../../../primitives/identifiers.ts';
 import type { Instant } from '../../../primitives/instant.ts';
 import { masterOf } from '../../../state/queries.ts';
 import type { BrokerGroup } from '../../../state/state.ts';
+import { feedsSlave } from './progress.ts';
 
 /** Whether the server answers probes, but only with an error or a refused login. */
 export function answersWithError(context: Context, { key }: BrokerGroup, replica: ReplicaId): boolean {
@@ -30,7 +30,8 @@ export function masterFate(context: Context, group: BrokerGroup): string {
 }
 
 export function heldAdvice(context: Context, group: BrokerGroup, now: Instant): string {
-  const { id, endpoints } = must(masterOf(group), 'an active group has a master');
+  const master = must(masterOf(group), 'an active group has a master');
+  const { id, endpoints } = master;
   const move = group.watchOnly
     ? 'leave the failover to the Sentinels or scripts that control the group'
     : `move the master, which is refused if writes could be lost: ${commandFor(group, 'group failover')}`;
@@ -42,11 +43,7 @@ export function heldAdvice(context: Context, group: BrokerGroup, now: Instant): 
   const outcome = context.evidenceStore.of({ group: group.key, replica: id })?.newest.outcome;
   if (wasNotAsked(outcome))
     return `It may be healthy: do not restart it. The leader cannot probe it: ${outcome.obstacle.detail}`;
-  const feedsSlaves = group.replicas.some((slave) => {
-    const said = context.freshReport(group, slave.id, now);
-    return said?.follows?.address === endpoints.replication && isReceiving(said);
-  });
-  return report !== null || feedsSlaves
+  return report !== null || feedsSlave(context, group, master, now)
     ? `The master seems to run: do not restart it. Check the network from the nodes to ${endpoints.client}. If its clients fail too, ${move}`
     : `Check its process, its host and the network to ${endpoints.client}. If it is gone, ${move}`;
 }

@@ -5,14 +5,13 @@
 
 import { ACKNOWLEDGED_WITHIN_MS } from '../../../detection/acknowledgements.ts';
 import { type ServerReport, wasNotAsked } from '../../../detection/evidence.ts';
-import { isReceiving } from '../../../detection/suspicion.ts';
 import type { Context } from '../../../leader/context.ts';
 import { commandFor, commandLine } from '../../../primitives/command-line.ts';
 import type { Instant } from '../../../primitives/instant.ts';
 import { acknowledgingCount, activeSyncSet, isLostToOtherTier, masterOf } from '../../../state/queries.ts';
 import type { BrokerGroup, GroupPhase, Replica, SyncSet } from '../../../state/state.ts';
 import { heldAdvice } from './master-texts.ts';
-import { neededAcknowledgements, recordProgress } from './progress.ts';
+import { feedsSlave, neededAcknowledgements, receivesFrom, recordProgress } from './progress.ts';
 
 type Subject = {
   readonly context: Context;
@@ -62,9 +61,6 @@ function awaitedText(context: Context, group: BrokerGroup, phase: UnderWay): str
   return unfenced.length > 0 ? `it waits for the fence of ${unfenced.join(', ')}` : 'no master is chosen yet';
 }
 
-const receivesFrom = ({ endpoints }: Replica, report: ServerReport | null): boolean =>
-  report !== null && isReceiving(report) && report.follows?.address === endpoints.replication;
-
 function faultOfMaster({ group, master }: Subject, report: ServerReport): string | null {
   if (master.stranger !== undefined)
     return 'is not the server that pollux manages, so no client is sent to it';
@@ -82,12 +78,8 @@ function faultOfSilentMaster({ context, group, master, now }: Subject): string |
   const outcome = context.evidenceStore.of({ group: group.key, replica: master.id })?.newest.outcome;
   // This node could not even send its probe. That says nothing about the master, and another alert reports it.
   if (wasNotAsked(outcome)) return null;
-  const feedsSlave = group.replicas.some(({ id }) => {
-    const report = context.freshReport(group, id, now);
-    // The master of a watch-only group need not ping its slaves every second, and they may know it by another address.
-    return group.watchOnly ? report?.follows?.linkUp === true : receivesFrom(master, report);
-  });
-  return feedsSlave ? null : 'answers no pollux node, and no slave is known to receive from it';
+  if (feedsSlave(context, group, master, now)) return null;
+  return 'answers no pollux node, and no slave is known to receive new writes from it';
 }
 
 /** Whether a member's own report fails to show that it receives from the master. */

@@ -4,12 +4,14 @@
  */
 
 import type { TimedReport } from '../../../detection/acknowledgements.ts';
+import type { ServerReport } from '../../../detection/evidence.ts';
 import { MasterProgress } from '../../../detection/master-progress.ts';
+import { isReceiving } from '../../../detection/suspicion.ts';
 import type { Context } from '../../../leader/context.ts';
 import type { ReplicaId } from '../../../primitives/identifiers.ts';
 import type { Instant } from '../../../primitives/instant.ts';
 import { acknowledgingCount, activeSyncSet } from '../../../state/queries.ts';
-import type { BrokerGroup } from '../../../state/state.ts';
+import type { BrokerGroup, Replica } from '../../../state/state.ts';
 import { removeAfterMs } from './dead-slave.ts';
 
 /** How many slaves have to acknowledge a write now. pollux does not know that of a group which it only watches. */
@@ -68,4 +70,21 @@ export function recordProgress(context: Context, group: BrokerGroup, now: Instan
   });
   if (context.leads(now) && progress.isInDoubt(now.monotonicMs)) context.closeWatch.doubt(group.key, now);
   return progress;
+}
+
+export const receivesFrom = ({ endpoints }: Replica, report: ServerReport | null): boolean =>
+  report !== null && isReceiving(report) && report.follows?.address === endpoints.replication;
+
+/**
+ * Whether a slave shows that the master runs, although no node reaches the master. A slave that is still behind the
+ * master's last known offset shows nothing: the kernel goes on sending what a dead process has left in its socket.
+ */
+export function feedsSlave(context: Context, group: BrokerGroup, master: Replica, now: Instant): boolean {
+  const { offset } = progressOf(context, group);
+  return group.replicas.some(({ id }) => {
+    const report = context.freshReport(group, id, now);
+    if (report === null || report.offset < offset) return false;
+    // The master of a watch-only group need not ping its slaves every second, and they may know it by another address.
+    return group.watchOnly ? report.follows?.linkUp === true : receivesFrom(master, report);
+  });
 }
