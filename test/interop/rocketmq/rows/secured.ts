@@ -3,6 +3,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { stringify } from 'yaml';
+import { rightsOfNodesOn } from '../../../manual/rocketmq-rights.ts';
 import { issue } from '../../../support/certificates.ts';
 import { eventually } from '../../../support/eventually.ts';
 import type { Sites } from '../../../support/sites.ts';
@@ -223,7 +224,8 @@ async function nearWithAclGround(directory: string, sites: Sites): Promise<Groun
 }
 
 async function nearWithAcl(ground: RocketmqGround, findings: Findings): Promise<void> {
-  await makeAccount(ground, `Cluster:${CLUSTER},Topic:*,Group:*`, 'Get,Create,Update,Delete');
+  const { resources, actions } = rightsOfNodesOn('docs/guides/rocketmq-security.md');
+  await makeAccount(ground, resources.replace('CLUSTER', CLUSTER), actions);
   const group = {
     name: 'signs',
     members: [
