@@ -32,7 +32,7 @@ usage: deploy/test.sh [--all] [--long [PART...]]
                      After a change to a limit, to snapshots, to registrations or to test/bench.
     both-servers     The tests and faults about servers, on Valkey. After a change to src/redis.
     rocketmq         The slow rows with real brokers: outages, restore, rotation, migration, older releases.
-                     After a change to src/rocketmq or src/core/failover/rocketmq.
+                     After a change to src/rocketmq, src/core/failover/rocketmq or the migration page.
     nearness         Real RocketMQ producers and consumers in two IDCs, through rules, faults, pauses and drills.
                      After a change to src/worker, src/brokers/rocketmq, src/core/routing or the Java library.
     governance       Every alert to owners, the search for messages, rate limits and services on real Redis and RocketMQ;
@@ -294,8 +294,8 @@ need_tools_of_longer_runs() {
     step 'fetch Helm and an API server' micromamba create -qy -p "$scratch/kubernetes" -c conda-forge kubernetes-helm kubernetes-server etcd
     PATH=$PATH:$scratch/kubernetes/bin
   fi
-  if ! command -v helm >/dev/null && $all; then
-    command -v micromamba >/dev/null || fail "the chart's test needs helm on the PATH, or micromamba to fetch it"
+  if ! command -v helm >/dev/null && { $all || has rocketmq "${named[@]}"; }; then
+    command -v micromamba >/dev/null || fail "the tests of the chart and of a release need helm on the PATH, or micromamba to fetch it"
     step 'fetch Helm' micromamba create -qy -p "$scratch/helm" -c conda-forge kubernetes-helm
     PATH=$PATH:$scratch/helm/bin
   fi

@@ -59,7 +59,7 @@ function advisedFor(place: BrokerPlace): Settings {
   });
 }
 
-const SMALL = {
+export const SMALL = {
   mappedFileSizeCommitLog: 16_777_216,
   mappedFileSizeConsumeQueue: 200_000,
   mappedFileSizeTimerLog: 1_048_576,
