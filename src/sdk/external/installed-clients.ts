@@ -4,12 +4,10 @@ import { isInstalled } from '../optional-packages.ts';
 import type { RouteCluster } from './port.ts';
 import { ROCKETMQ_PACKAGE } from './rocketmq-client.ts';
 
+const LOOKUPS: Readonly<Record<RouteCluster['kind'], () => boolean>> = {
+  kafka: () => IS_KAFKA_BUILT_IN || isInstalled(KAFKA_PACKAGE),
+  rocketmq: () => isInstalled(ROCKETMQ_PACKAGE),
+};
+
 /** Looks for the client where its loader would, so the answer also holds for a bundle that runs without `node_modules`. */
-export function canLoadClient(kind: RouteCluster['kind']): boolean {
-  switch (kind) {
-    case 'kafka':
-      return IS_KAFKA_BUILT_IN || isInstalled(KAFKA_PACKAGE);
-    case 'rocketmq':
-      return isInstalled(ROCKETMQ_PACKAGE);
-  }
-}
+export const canLoadClient = (kind: RouteCluster['kind']): boolean => LOOKUPS[kind]();
