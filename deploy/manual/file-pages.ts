@@ -22,12 +22,13 @@ const APPLICATION_NOTES: Readonly<Record<string, string>> = {
 [Backlogs](../guides/backlogs.md) lists the alerts, and the default bounds of each class.`,
   topics: `If the file omits \`permission\`, \`order\`, \`near\` or \`attributes\`, an existing topic keeps its value. Every other omitted
 setting returns to its default.`,
+  service: `[Services](../guides/services.md) explains the rules, and gives the default bounds of each class.`,
   environments: `An environment overrides the rest of the file key by key, but \`queues\` and lists are replaced as a whole. Its \`bounds\`,
 \`topics\`, \`consumerGroups\` and \`service\` have the keys that are listed above.`,
 };
 
 /** The keys that the page lists in another section, as its notes say. */
-const LISTED_ELSEWHERE = /\.bounds\.|^environments\.NAME\.(topics|consumerGroups|service)\./;
+const LISTED_ELSEWHERE = /(?<!^service)\.bounds\.|^environments\.NAME\.(topics|consumerGroups|service)\./;
 
 const GROUPS_INTRODUCTION = `\`pollux group apply FILE\` reads a YAML file that declares the broker groups of one cluster.
 [Manage Redis servers](../guides/manage-redis.md) says what an apply does, and [groups.yaml](../../deploy/examples/groups.yaml) is an example.

@@ -21,7 +21,7 @@ const QUOTED = '"[^"$`\\\\!]+"';
 /** Commands that need a subcommand. An alternative that is a prefix of another stands after it. */
 const NOUNS = [
   'group (?:tail|reader|password)|topic dead-letters|tier token|drill schedule',
-  'group|server|broker-set|idc|drill|automation|topic|consumer-group|history|application|silence',
+  'group|server|broker-set|idc|drill|automation|topic|consumer-group|history|application|service|silence',
   // Nodes of earlier releases print the former spellings.
   'replica|reader|password|token|backlog',
 ].join('|');

@@ -103,6 +103,7 @@ const service = serviceSchema
       .record(resourceSchema, sectionSchema(breakerSchema.shape))
       .optional()
       .meta(serviceSchema.shape.breakers.meta() ?? {}),
+    bounds: optionalSection(serviceSchema.shape.bounds),
   })
   .optional()
   .meta(declared.service.meta() ?? {});

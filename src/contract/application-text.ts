@@ -105,6 +105,7 @@ export function applicationText(declaration: ApplicationDeclaration, cluster = D
         ...service,
         flowRules: rulesOf(service.flowRules),
         breakers: rulesOf(service.breakers),
+        bounds: withUnits(service.bounds),
       },
     },
   ];

@@ -82,6 +82,25 @@ export const breakerSchema = z.strictObject({
 });
 export type BreakerDeclaration = z.output<typeof breakerSchema>;
 
+const timeBound = (description: string) => z.number().min(0).nullable().optional().meta({ description });
+
+/** Null switches an alert off. */
+const serviceBoundsSchema = z.strictObject({
+  breakerOpenMs: timeBound('The longest time for which a breaker may stay open, or keep opening.'),
+  callsBlockedMs: timeBound(
+    "The longest time for which more than `blockedShare` of a resource's calls may be blocked.",
+  ),
+  blockedShare: z
+    .number()
+    .min(0)
+    .lt(1)
+    .optional()
+    .describe("The fraction of a resource's calls that may be blocked without an alert. The default is 0.1."),
+  hostsUnreadableMs: timeBound(
+    "The longest time for which the leader may be unable to read the service's hosts.",
+  ),
+});
+
 export const serviceSchema = z.strictObject({
   flowRules: z
     .record(resourceSchema, flowRuleSchema)
@@ -92,6 +111,11 @@ export const serviceSchema = z.strictObject({
     .optional()
     .describe(
       'The circuit breaker of each resource. A breaker needs one of `slowCall`, `errorShare` and `errors`.',
+    ),
+  bounds: serviceBoundsSchema
+    .optional()
+    .describe(
+      "The thresholds beyond which the owner is alerted about the service. An omitted time is that of the application's class.",
     ),
   calls: z
     .record(nameSchema, resourceSchema)

@@ -37,6 +37,10 @@ const trafficSchema = z.object({
       problem: z.string().nullable(),
     }),
   ),
+  unusedResources: z.array(z.string()).optional().meta({
+    description:
+      'The resources that have a rule, and that no host has seen since its start. Hosts that cannot be read do not count.',
+  }),
   /** The sums over the window, for each resource and host, the busiest first. */
   rows: z.array(z.object({ resource: z.string(), address: z.string(), ...callsShape })),
   leftOff: countSchema,

@@ -108,6 +108,7 @@ const APPLICATION = [
     ...BOUNDS,
   ]),
   ...within('service', [...SERVICE_RULES, 'calls.*', 'lanes.*.*']),
+  ...within('service.bounds', ['breakerOpenMs', 'callsBlockedMs', 'blockedShare', 'hostsUnreadableMs']),
 ];
 
 const SESSION_REPORT = [

@@ -51,18 +51,25 @@ export async function takeHeartbeat(
       'notPermitted',
       `Only ${ip} itself may change the known host ${address}. If ${sender} is its NAT gateway or a load balancer, list it in governance.services.natRanges.`,
     );
+  const host = { address, application, hostname };
+  const alignRules = async (): Promise<void> => {
+    // A node that is cut off may know outdated rules, with which it would undo the leader's.
+    if (nodeApi.isCurrent()) await ports.governance.view('serviceHeartbeat', host);
+  };
   if (applications.get(application)?.service === undefined) {
-    // Another program has got the address of a host, and must not get that host's rules.
-    if (known !== undefined) await propose(ports, { type: 'serviceHost.remove', address });
+    // Another program has got the address of a host. The entry of the host itself stays until the leader has taken the
+    // service's rules from it.
+    if (known !== undefined && !isUnchanged) await propose(ports, { type: 'serviceHost.remove', address });
+    // The tier may have forgotten a host that still holds rules. But a tier that knows neither the host nor its
+    // application may be an empty one that waits for a restore, and must not strip every service of its rules.
+    if (isUnchanged || applications.has(application)) await alignRules();
     return refused(
       'unknownApplication',
       `Cluster ${cluster} has no application ${app} with a section \`service\` in its file.`,
       { field: 'app' },
     );
   }
-  const host = { address, application, hostname };
   const recorded = isUnchanged ? accepted(null) : await propose(ports, { type: 'serviceHost.add', host });
-  // A node that is cut off may know outdated rules, with which it would undo the leader's.
-  if (recorded.ok && nodeApi.isCurrent()) await ports.governance.view('serviceHeartbeat', host);
+  if (recorded.ok) await alignRules();
   return recorded;
 }

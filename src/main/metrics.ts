@@ -36,6 +36,7 @@ import { setHealth } from './health-measures.ts';
 import type { NodeAlerts } from './node-alerts.ts';
 import { setProbes } from './probe-measures.ts';
 import { rocketmqAnswers } from './rocketmq-answers.ts';
+import { serviceMeasures } from './service-measures.ts';
 import { setAnswerTimes, setTraffic } from './traffic-measures.ts';
 
 const GAUGES = [
@@ -305,9 +306,10 @@ export function nodeMetrics(sources: MetricSources): NodeMetrics {
     () => clock.now().wallMs,
   );
   const setFlows = flowMeasures(measures, sources);
+  const setServices = serviceMeasures(measures, sources);
   return {
     page: async () => {
-      await Promise.all([setFlows(), setProbes(measures, sources)]);
+      await Promise.all([setFlows(), setServices(), setProbes(measures, sources)]);
       await inSlices(setLargeGauges(measures, sources, [brokers, answers]));
       setConsensus(measures, nodeApi);
       setPeers(measures, peers());

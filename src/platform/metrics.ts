@@ -245,6 +245,31 @@ export const METRICS = {
     help: 'Flows that have no series, because there are too many; on the leader.',
     labels: [],
   },
+  pollux_service_hosts: {
+    kind: 'gauge',
+    help: "A service's hosts, by whether they are `read` or `unreadable`; on the leader.",
+    labels: ['application', 'owner', 'state'],
+  },
+  pollux_service_passed_per_second: {
+    kind: 'gauge',
+    help: "Calls of a service's resource that pass in a second, as the last minute's mean; on the leader.",
+    labels: ['application', 'owner', 'resource'],
+  },
+  pollux_service_blocked_per_second: {
+    kind: 'gauge',
+    help: "Calls of the resource that are blocked in a second, as the last minute's mean; on the leader.",
+    labels: ['application', 'owner', 'resource'],
+  },
+  pollux_service_failed_per_second: {
+    kind: 'gauge',
+    help: "Calls of the resource that fail in a second, as the last minute's mean; on the leader.",
+    labels: ['application', 'owner', 'resource'],
+  },
+  pollux_service_open_breakers: {
+    kind: 'gauge',
+    help: "Hosts at which the resource's breaker is open; on the leader.",
+    labels: ['application', 'owner', 'resource'],
+  },
   pollux_alerts: { kind: 'gauge', help: 'Active alerts by code; on the leader.', labels: ['code'] },
   pollux_node_alerts: {
     kind: 'gauge',

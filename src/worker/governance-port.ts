@@ -3,6 +3,7 @@
 import type { KafkaForecast } from '../contract/what-if.ts';
 import type { NotificationViews } from '../core/applications/notices.ts';
 import type { ReportViews } from '../core/applications/report/views.ts';
+import type { ServiceMeasureViews } from '../core/applications/services/figures.ts';
 import type { HeartbeatViews, ServiceViews } from '../core/applications/services/traffic.ts';
 import type { BrokerAnswer, MoveAsk } from '../core/leader/rocketmq-port.ts';
 import type { GroupKey } from '../core/primitives/identifiers.ts';
@@ -61,6 +62,7 @@ export type Views = NotificationViews &
   MessageViews &
   DetailViews &
   HeartbeatViews &
+  ServiceMeasureViews &
   ServiceViews;
 
 export type ViewQuery<Name extends keyof Views> = Parameters<Views[Name]>[0];

@@ -30,6 +30,7 @@ import { Reporter } from './report/reporter.ts';
 import { ResendWatch } from './resend-watch.ts';
 import { SampleChecks } from './sampling/checks.ts';
 import { Readings } from './sampling/readings.ts';
+import { CallWatch } from './services/call-watch.ts';
 import { RulePusher } from './services/rule-pusher.ts';
 import { TrafficReader } from './services/traffic-reader.ts';
 import { WriteStops } from './write-stops.ts';
@@ -51,6 +52,14 @@ function streamsWork({ brokers, mirror, logger, onBug }: FeaturePorts) {
     timing: MAINTENANCE_TIMING,
   };
   return { maintenance: streamMaintenance(ports), procedure: new StreamsProcedure(ports) };
+}
+
+function serviceWork(ports: FeaturePorts) {
+  const history = new RuleHistory(() => ports.applications().all);
+  const calls = new CallWatch(ports);
+  const rules = new RulePusher(ports, history, (host, checked) => calls.read(host, checked));
+  const traffic = new TrafficReader(ports, history);
+  return { features: [calls, rules, traffic], views: { ...calls.views, ...rules.views, ...traffic.views } };
 }
 
 export class Scheduler {
@@ -79,9 +88,7 @@ export class Scheduler {
     const inspection = new Inspection(ports, flows, external);
     const report = new Reporter(ports, flows, inspection);
     const notifier = new Notifier(ports);
-    const ruleHistory = new RuleHistory();
-    const rules = new RulePusher(ports, ruleHistory);
-    const traffic = new TrafficReader(ports, ruleHistory);
+    const services = serviceWork(ports);
     this.#ports = ports;
     this.#streams = streams;
     this.readings = readings;
@@ -119,8 +126,7 @@ export class Scheduler {
       new WriteStops(ports, flows),
       new HookReports(ports),
       new CollisionWatch(ports),
-      rules,
-      traffic,
+      ...services.features,
       external,
       certificates,
     ];
@@ -131,8 +137,7 @@ export class Scheduler {
       ...inspection.views,
       ...report.views,
       ...notifier.views,
-      ...rules.views,
-      ...traffic.views,
+      ...services.views,
       ...external.views,
       ...certificates.views,
       ...messageViews(ports),

@@ -67,6 +67,15 @@ describe('node metrics', () => {
         },
       ],
     },
+    serviceMeasures: [
+      {
+        application: 'main/shop',
+        owner: 'team-shop',
+        readHosts: 2,
+        unreadHosts: 1,
+        resources: [{ resource: 'GET:/"pay"', passed: 6, blocked: 90, failed: 6, openAt: ['10.1.0.9:8719'] }],
+      },
+    ],
     inspection: {
       groups: [{ cluster: 'main', group: 'orders-a', probes: [{ idc: 'idc-a', light: 'ok', tookMs: 2 }] }],
     },
@@ -408,6 +417,9 @@ describe('node metrics', () => {
     assert.ok(shown.includes(`pollux_flow_oldest_age_seconds{${flow}} 1.5`));
     assert.ok(shown.includes(`pollux_flow_cause{${flow},cause="slow"} 1`));
     assert.ok(shown.includes('pollux_inspection_probe_seconds{group="main/orders-a",idc="idc-a"} 0.002'));
+    const resource = String.raw`application="main/shop",owner="team-shop",resource="GET:/\"pay\""`;
+    assert.ok(shown.includes(`pollux_service_blocked_per_second{${resource}} 1.5`));
+    assert.ok(shown.includes(`pollux_service_open_breakers{${resource}} 1`));
     const without = Object.keys(METRICS).filter((name) => !shown.some((line) => line.startsWith(name)));
     assert.deepEqual(without, []);
     node.alertRows = [];

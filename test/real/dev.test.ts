@@ -7,6 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { appendFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { openCommandPort } from '../support/command-port.ts';
 import { freeDevPort, startDev } from '../support/dev.ts';
 import { eventually } from '../support/eventually.ts';
 import { longFile } from '../support/long.ts';
@@ -23,6 +24,15 @@ consumerGroups:
   billing: { topics: [orders, of-another-team] }
 topics:
   orders: { queues: { production-kafka: 5 }, order: true }
+`;
+
+const SERVICE_FILE = `name: checkout
+owner: team-shop
+contact: shop@example.com
+class: S1
+service:
+  flowRules:
+    pay: { perSecond: 20 }
 `;
 
 test("it runs production's file, follows its changes, loses an IDC, and keeps its data", async (t) => {
@@ -148,4 +158,27 @@ test('it stays away from the tier of the shell, adds tokens, shows refusals, and
   const moved = await start('after');
   assert.match(await pollux('topic', 'tail', 'orders', '--no-follow', '--node', node), /hello/);
   await moved.end();
+});
+
+test('it gives a service its rules, and takes them back when they leave the file', async (t) => {
+  const folder = tierDirectory();
+  const port = await freeDevPort();
+  const file = join(folder, 'checkout.yaml');
+  writeFileSync(file, SERVICE_FILE);
+  const dev = await startDev(t, [process.execPath, polluxEntry, 'dev', file, '--port', String(port)], folder);
+  const [, node] = await dev.says(/java -Dproject.name=checkout -Dcsp.sentinel.dashboard.server=(\S+)/);
+  const program = await openCommandPort(t);
+  const body = new URLSearchParams({
+    app: 'checkout',
+    hostname: program.hostname,
+    ip: '127.0.0.1',
+    port: String(program.port),
+  });
+  await eventually('the heartbeat brings the rule', async () => {
+    await fetch(`${node}/registry/machine`, { method: 'POST', body });
+    return program.flowText() === 'pay=20';
+  });
+  writeFileSync(file, SERVICE_FILE.replace(/service:.*/s, ''));
+  await eventually('the rule is gone', () => program.flowText() === '');
+  await dev.end();
 });

@@ -22,11 +22,11 @@ const show: Subcommand = (register) =>
         parameters: { application },
         query: { cluster },
       });
-      const { hosts, rows, windowMs } = answer;
+      const { hosts, rows, windowMs, unusedResources = [] } = answer;
       if (hosts.length === 0)
         return done(
           answer,
-          `no host of ${application} has sent a heartbeat; see docs/guides/rate-limits.md#services`,
+          `no host of ${application} is known; its file needs a section 'service', and each host has to send a heartbeat: see docs/guides/services.md`,
         );
       const ofHosts = hosts.map(({ address, hostname, state, problem }) => [
         address,
@@ -44,9 +44,19 @@ const show: Subcommand = (register) =>
         `CALLS OF THE LAST ${durationText(windowMs)}`,
         table(paint, ['RESOURCE', 'HOST', 'PASSED', 'BLOCKED', 'SLOW', 'FAILED'], ofCalls),
       );
+      const unused = section(
+        paint,
+        'UNUSED RULES',
+        table(
+          paint,
+          ['RESOURCE', 'PROBLEM'],
+          unusedResources.map((resource) => [resource, 'no running host has seen it; check its spelling']),
+        ),
+      );
+      const sections = [rows.length === 0 ? '' : calls, unusedResources.length === 0 ? '' : unused];
       return done(
         answer,
-        `${table(paint, ['HOST', 'NAME', 'RULES', 'PROBLEM'], ofHosts)}\n${rows.length === 0 ? '' : calls}`,
+        `${table(paint, ['HOST', 'NAME', 'RULES', 'PROBLEM'], ofHosts)}\n${sections.join('')}`,
       );
     },
   );

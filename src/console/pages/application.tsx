@@ -8,7 +8,7 @@ import { ActionButton } from '../parts/action.tsx';
 import { Ago, Callout, Card, Empty, Loaded, PageHead } from '../parts/basics.tsx';
 import { PagedTable, pageOf } from '../parts/filters.tsx';
 import { FlowTable } from '../parts/flow-table.tsx';
-import { Service } from '../parts/service.tsx';
+import { QuietService, Service } from '../parts/service.tsx';
 import { AddSilence, Silences } from '../parts/silences.tsx';
 import { useAnswer } from '../tier/hooks.ts';
 import { bytesText, listed, perSecondText, spaced, UNKNOWN } from '../words.ts';
@@ -23,6 +23,8 @@ function OwnAlerts({ application }: Props) {
     answer?.alerts.filter((one) => one.application === name && one.subject?.cluster === cluster) ?? [];
   const { shown, pager } = pageOf(own, 'alerts', PAGE_LIMITS.listRows);
   if (own.length === 0) {
+    if (health === 'healthy' && application.declaration.service)
+      return <QuietService application={application} />;
     if (health === 'healthy') return <Callout tone="ok" title="No alert is raised." />;
     if (health === 'unknown') return <Callout tone="quiet" title="This node has no current alerts." />;
     // The list of alerts has not arrived yet, or it is cut.

@@ -1,6 +1,7 @@
 /** A service on its application's page: its rules, its hosts, and their calls with the limit as a line over the rate. */
 import type { AnswerOf } from '../../contract/endpoints.ts';
 import type { ServiceTrafficAnswer } from '../../contract/services.ts';
+import { counted } from '../../core/primitives/figure-text.ts';
 import { axisTop } from '../flows.ts';
 import { changeQuery, queryValue } from '../navigation.ts';
 import { zone } from '../preferences.ts';
@@ -8,7 +9,7 @@ import { useAnswer } from '../tier/hooks.ts';
 import { nowWallMs } from '../tier/store.ts';
 import { numberText, spanText, timeText, UNKNOWN } from '../words.ts';
 import { ActionButton } from './action.tsx';
-import { Card, Empty, Loaded, Select, State } from './basics.tsx';
+import { Callout, Card, Empty, Loaded, Select, State } from './basics.tsx';
 import { PagedTable } from './filters.tsx';
 import { ChangeRule, ruleText } from './service-rules.tsx';
 
@@ -114,7 +115,9 @@ function Calls({ traffic: { plot, rows, hosts, windowMs } }: { readonly traffic:
   );
 }
 
-function Rules({ application, seen }: Props & { readonly seen: readonly string[] }) {
+function Rules({ application, traffic }: Props & { readonly traffic: ServiceTrafficAnswer | undefined }) {
+  const seen = traffic?.rows.map(({ resource }) => resource) ?? [];
+  const unused = new Set(traffic?.unusedResources);
   const { flowRules = {}, breakers = {} } = application.declaration.service ?? {};
   const resources = [...new Set([...Object.keys(flowRules), ...Object.keys(breakers), ...seen])].sort();
   const cell = (resource: string, kind: 'flowRules' | 'breakers') => {
@@ -132,6 +135,16 @@ function Rules({ application, seen }: Props & { readonly seen: readonly string[]
       </div>
     );
   };
+  const nameOf = (resource: string) => (
+    <>
+      {resource}
+      {unused.has(resource) && (
+        <div>
+          <State tone="warning">Unused: no running host has seen this resource</State>
+        </div>
+      )}
+    </>
+  );
   if (resources.length === 0) return <Empty>It has no rule, and no host has named a resource yet.</Empty>;
   return (
     <PagedTable
@@ -140,9 +153,28 @@ function Rules({ application, seen }: Props & { readonly seen: readonly string[]
       items={resources}
       row={(resource) => ({
         key: resource,
-        cells: [resource, cell(resource, 'flowRules'), cell(resource, 'breakers')],
+        cells: [nameOf(resource), cell(resource, 'flowRules'), cell(resource, 'breakers')],
       })}
     />
+  );
+}
+
+/** The headline of a service without alerts. It is green only if the node can read every host. */
+export function QuietService({ application: { cluster, name } }: Props) {
+  const request = { parameters: { application: name }, query: { cluster } };
+  const hosts = useAnswer('serviceTraffic', request, { everySeconds: 2 }).value?.hosts;
+  if (hosts === undefined)
+    return <Callout tone="quiet" title="No alert is raised. The hosts have not been read yet." />;
+  if (hosts.length === 0) return <Callout tone="quiet" title="No host is known, so no call is watched." />;
+  const unread = hosts.filter(({ problem }) => problem !== null).length;
+  if (unread === 0) return <Callout tone="ok" title="No alert is raised." />;
+  return (
+    <Callout tone="warning" title={`This node cannot read ${unread} of ${counted(hosts.length, 'host')}.`}>
+      <p>
+        No alert is raised, but the calls of such a host are unknown. The tier forgets a host that has ended
+        after ten minutes.
+      </p>
+    </Callout>
   );
 }
 
@@ -188,7 +220,7 @@ export function Service({ application }: Props) {
         </Loaded>
       </Card>
       <Card title="Flow rules and breakers">
-        <Rules application={application} seen={answer.value?.rows.map(({ resource }) => resource) ?? []} />
+        <Rules application={application} traffic={answer.value ?? undefined} />
       </Card>
     </>
   );

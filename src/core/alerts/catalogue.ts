@@ -8,6 +8,7 @@ import { OWNER_ALERTS } from './owner-alerts.ts';
 import { CERTIFICATES_CHECK_MS, SAMPLING_MS, SERVER_CHECK_MS, STREAMS_CHECK_MS } from './recheck-times.ts';
 import type { AlertCode } from './released.ts';
 import { SERVER_ALERTS } from './server-alerts.ts';
+import { SERVICE_ALERTS } from './service-alerts.ts';
 import type { SubjectKind } from './subject.ts';
 
 /**
@@ -450,6 +451,7 @@ export const ALERTS = {
 
   // Applications and the inspection.
   ...OWNER_ALERTS,
+  ...SERVICE_ALERTS,
   brokerAcknowledgesEarly: {
     severity: 'notice',
     subjects: ['brokerSet'],

@@ -36,7 +36,7 @@ const settingsOf = (application: Application) => ({
   bounds: application.bounds,
   writesTo: application.writesTo,
   approvedGrants: Object.fromEntries(application.topics.map((topic) => [topic.name, topic.approvedGrants])),
-  // An empty section is a change too: it lets the tier remove the rules at the hosts.
+  // An empty section is a change too: it lets hosts register, so that their calls are watched.
   service: application.service && 'declared',
   ...application.service,
 });

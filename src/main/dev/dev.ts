@@ -11,8 +11,9 @@ import type { Environment } from '../../cli/applications/file.ts';
 import { follow } from '../../cli/ask.ts';
 import { EXIT } from '../../cli/outcome.ts';
 import { facts, forScreen, progressOn } from '../../cli/terminal.ts';
-import { commandLine, DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
+import { commandLine, DEFAULT_CLUSTER, shellWord } from '../../core/primitives/command-line.ts';
 import { messageOf } from '../../core/primitives/error-message.ts';
+import { HEARTBEAT_PATH } from '../../http/service-heartbeats.ts';
 import { ConfigurationError } from '../config.ts';
 import { polluxVersion } from '../version.ts';
 import { applyLocally, readDeclaration, whyNotAdded } from './applications.ts';
@@ -36,7 +37,18 @@ Warning: POLLUX_NODES names other nodes, and every command without --node goes t
 `;
 }
 
-function welcome({ urls, groups, settings }: LocalTier, declared: readonly Environment[]): string {
+function serviceHints({ urls, settings: { cluster } }: LocalTier, declared: readonly Environment[]): string {
+  const options = [`-Dcsp.sentinel.dashboard.server=${urls[0]}`];
+  if (cluster !== DEFAULT_CLUSTER)
+    options.push(shellWord(`-Dcsp.sentinel.heartbeat.api.path=${HEARTBEAT_PATH}?cluster=${cluster}`));
+  const lines = declared
+    .filter(({ declaration }) => declaration.service !== undefined)
+    .map(({ declaration }) => `  java -Dproject.name=${declaration.name} ${options.join(' ')} ...\n`);
+  return lines.length === 0 ? '' : `\nA service gets its rules if you start it like this:\n${lines.join('')}`;
+}
+
+function welcome(tier: LocalTier, declared: readonly Environment[]): string {
+  const { urls, groups, settings } = tier;
   const { portOf, cluster, directory, isDurable } = settings;
   const addresses = (listener: Listener): string[] =>
     urls.map((_, nth) => `${HOST}:${portOf(listener, nth)}`);
@@ -63,7 +75,7 @@ Try in another terminal:
   ${commandLine('topic send', [topic, 'hello'], options)}
   ${commandLine('topic tail', [topic], options)}
   curl ${gateway}/v1/topics/${topic}/messages -d '{"body": "hello"}'
-${otherTierWarning(urls)}
+${serviceHints(tier, declared)}${otherTierWarning(urls)}
 Keys:
   1, 2    kill the master of ${groups.map(({ name }) => name).join(' or ')}
   a, b    stop idc-a or idc-b, with its node and its Redis servers

@@ -4,6 +4,7 @@
  */
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { follow } from '../../cli/ask.ts';
 import { failureText } from '../../cli/outcome.ts';
@@ -52,6 +53,13 @@ function writeOnce(file: string, text: string): string {
   return readFileSync(file, 'utf8');
 }
 
+/** Unless it is told otherwise, Alibaba Sentinel announces its machine's address in the network, and not loopback. */
+function serviceRanges(): string[] {
+  const own = Object.values(networkInterfaces()).flatMap((addresses) => addresses ?? []);
+  const outer = own.filter(({ family, internal }) => family === 'IPv4' && !internal);
+  return ['127.0.0.0/8', ...outer.map(({ address }) => `${address}/32`)];
+}
+
 function prepareNodes({ command, directory, portOf }: LocalSettings): Child[] {
   const listenOf = (nth: number) => {
     const at = (listener: Listener): string => `${HOST}:${portOf(listener, nth)}`;
@@ -67,6 +75,8 @@ function prepareNodes({ command, directory, portOf }: LocalSettings): Child[] {
     peerSecret: secret('peer-secret'),
     operatorToken: secret('admin-token'),
     redis: { steeringSecret: secret('steering-secret') },
+    // Every heartbeat comes from loopback, whichever address it announces, as if it had passed a NAT gateway.
+    governance: { services: { allowedRanges: serviceRanges(), natRanges: ['127.0.0.0/8'] } },
   };
   return NODES.map(({ name, site }, nth) => {
     const file = join(directory, `${name}.yaml`);

@@ -267,14 +267,16 @@ export class Governance implements GovernancePort {
    */
   #watchWorker(): void {
     const state = this.#ports.nodeApi.state();
-    const { namedSets, topics, applications, externalClusters, groups } = state;
+    const { namedSets, topics, applications, externalClusters, groups, serviceHosts } = state;
     this.#ledMs = this.#leads() ? this.#ledMs + WATCH_EVERY_MS : 0;
     const hasTopics = namedSets.size + topics.size + applications.size + externalClusters.size > 0;
     const watchesCaches = () =>
       this.#ledMs >= CACHES_ONLY_AFTER_MS &&
       ([...groups.keys()].some((key) => isManagedRedis(state, key)) || this.#hasTlsGroups());
+    // The hosts of the last application still hold its rules after its removal.
+    const hasWork = hasTopics || serviceHosts.size > 0;
     // Any node may have to call the operators' webhook.
-    const isNeeded = this.#ports.tellsOperators || (this.#leads() && (hasTopics || watchesCaches()));
+    const isNeeded = this.#ports.tellsOperators || (this.#leads() && (hasWork || watchesCaches()));
     if (isNeeded) this.#worker.started();
     if (this.#leads()) this.#remind();
     this.#silentMs = isNeeded || this.#worker.isRunning ? this.#silentMs + WATCH_EVERY_MS : 0;

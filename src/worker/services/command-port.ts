@@ -1,8 +1,10 @@
 /** Calls the command port of one Alibaba Sentinel client (`sentinel-transport-simple-http`), as its dashboard does. */
 import { request } from 'node:http';
 import { z } from 'zod';
+import type { ResourceCounts } from '../../core/applications/services/host-counts.ts';
 import { SERVICE_LIMITS } from '../../core/applications/services/limits.ts';
-import type { RuleType, SentinelRules } from '../../core/applications/services/sentinel-rules.ts';
+import type { RuleChange } from '../../core/applications/services/rule-history.ts';
+import type { SentinelRules } from '../../core/applications/services/sentinel-rules.ts';
 import { type MetricLine, parseMetricLines } from '../../core/applications/services/traffic.ts';
 import { splitAddress } from '../../core/primitives/address.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
@@ -11,6 +13,30 @@ import type { AddressFilter } from '../../net/inbound/address-ranges.ts';
 
 const rulesSchema = z.array(z.record(z.string(), z.unknown()));
 const basicInfoSchema = z.object({ machine: z.string() });
+const count = z.number().min(0);
+const clusterNodesSchema = z.array(
+  z
+    .object({
+      resource: z.string(),
+      passQps: count,
+      blockQps: count,
+      // Sentinel subtracts two counters that it reads one after the other, so the result can be negative.
+      oneMinutePass: z.number().transform((passed) => Math.max(0, passed)),
+      oneMinuteBlock: count,
+      oneMinuteException: count,
+    })
+    .transform(
+      (node): ResourceCounts => ({
+        resource: node.resource,
+        lastSecond: { passed: node.passQps, blocked: node.blockQps },
+        lastMinute: {
+          passed: node.oneMinutePass,
+          blocked: node.oneMinuteBlock,
+          failed: node.oneMinuteException,
+        },
+      }),
+    ),
+);
 
 export class CommandPort {
   readonly #host: ServiceHost;
@@ -29,17 +55,25 @@ export class CommandPort {
   }
 
   /** Replaces the host's rules of these types, unless another machine or pod answers at its address. */
-  async setRules(wanted: SentinelRules, types: readonly RuleType[]): Promise<Result<null>> {
+  async setRules(changes: readonly RuleChange[]): Promise<Result<null>> {
     const about = await this.#read('/basicInfo', basicInfoSchema);
     if (!about.ok) return about;
     if (about.value.machine !== this.#host.hostname) return this.#failed('belongs to another machine now');
-    for (const type of types) {
+    for (const { type, rules } of changes) {
       // Encode the rules twice, because the Sentinel client URL-decodes this field twice.
-      const data = encodeURIComponent(encodeURIComponent(JSON.stringify(wanted[type])));
+      const data = encodeURIComponent(encodeURIComponent(JSON.stringify(rules)));
       const answer = await this.#call('/setRules', `type=${type}&data=${data}`);
       if (!answer.ok) return answer;
     }
     return accepted(null);
+  }
+
+  /**
+   * The counters of the resources that had calls in the last minute (`busy`), or of all that the host has seen since its
+   * start. The host has them in memory, so unlike `metrics` they depend neither on its log nor on its clock.
+   */
+  counts(which: 'busy' | 'all'): Promise<Result<ResourceCounts[]>> {
+    return this.#read(which === 'busy' ? '/clusterNode?type=notZero' : '/clusterNode', clusterNodesSchema);
   }
 
   async metrics(fromWallMs: number): Promise<Result<MetricLine[]>> {

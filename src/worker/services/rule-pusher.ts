@@ -2,18 +2,19 @@
  * Keeps the rules of every host as its application declares them. Rules go only to a process that has shown that it is
  * the service. The node that takes a heartbeat sends them at once. The leader sends a change to each host that still
  * holds the service's earlier rules, so a change neither waits for a heartbeat nor depends on the node that takes it.
+ * The removal of a service is such a change too, after which the leader forgets the host.
  */
 
 import pLimit from 'p-limit';
 import { containBug } from '../../brokers/contain-bug.ts';
 import { SERVICE_LIMITS } from '../../core/applications/services/limits.ts';
 import {
-  differingTypes,
+  changesFor,
   holdsRulesOf,
   type RuleHistory,
-  type RuleVersions,
   unrecognisedText,
 } from '../../core/applications/services/rule-history.ts';
+import type { SentinelRules } from '../../core/applications/services/sentinel-rules.ts';
 import type { HeartbeatViews } from '../../core/applications/services/traffic.ts';
 import { APPLICATION_LIMITS } from '../../core/primitives/applications.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
@@ -21,14 +22,17 @@ import type { ServiceHost } from '../../core/state/applications/service.ts';
 import type { Feature, FeaturePorts } from '../feature.ts';
 import { CommandPort } from './command-port.ts';
 
-type Ports = Pick<FeaturePorts, 'applications' | 'onBug'> & {
+type Ports = Pick<FeaturePorts, 'onBug'> & {
   readonly node: Pick<FeaturePorts['node'], 'serviceHosts' | 'propose' | 'log'>;
   readonly brokers: Pick<FeaturePorts['brokers'], 'clock' | 'isServiceAddress'>;
 };
 
+/** Hears how each of the leader's checks of a declared service's host has ended. */
+type OnChecked = (host: ServiceHost, checked: Result<null>) => Promise<void>;
+
 type Watch = {
   /** The rules of the last check. */
-  checked: RuleVersions | null;
+  checked: SentinelRules | null;
   checkedMs: number;
   answeredMs: number;
   problem: string | null;
@@ -39,6 +43,7 @@ export class RulePusher implements Feature {
   readonly views: HeartbeatViews = { serviceHeartbeat: (host) => this.#takeHeartbeat(host) };
   readonly #ports: Ports;
   readonly #history: RuleHistory;
+  readonly #onChecked: OnChecked;
   readonly #inTurn = pLimit(SERVICE_LIMITS.callsAtOnce);
   /** A queue of its own, because a heartbeat would expire behind the checks of dead hosts. */
   readonly #afterHeartbeat = pLimit(SERVICE_LIMITS.callsAtOnce);
@@ -46,15 +51,15 @@ export class RulePusher implements Feature {
   readonly #heard = new Set<string>();
   #watches = new Map<string, Watch>();
 
-  constructor(ports: Ports, history: RuleHistory) {
+  constructor(ports: Ports, history: RuleHistory, onChecked: OnChecked) {
     this.#ports = ports;
     this.#history = history;
+    this.#onChecked = onChecked;
   }
 
   async tick(isLeader: boolean): Promise<void> {
-    const { node, applications } = this.#ports;
+    const { node } = this.#ports;
     const hosts = isLeader ? await node.serviceHosts(null) : [];
-    const services = this.#history.update(applications().all);
     const nowMs = this.#nowMs();
     const periodMs = Math.max(
       SERVICE_LIMITS.checkEveryMs,
@@ -75,11 +80,15 @@ export class RulePusher implements Feature {
         await node.propose({ type: 'serviceHost.remove', address: host.address });
         continue;
       }
-      const versions = services.get(host.application);
-      const isDue = versions !== watch.checked || nowMs - watch.checkedMs >= periodMs;
-      if (versions === undefined || watch.isBusy || !isDue) continue;
-      Object.assign(watch, { checked: versions, checkedMs: nowMs, isBusy: true });
-      void this.#inTurn(() => this.#check(host, watch));
+      const { current } = this.#history.of(host);
+      const isDue = current !== watch.checked || nowMs - watch.checkedMs >= periodMs;
+      if (watch.isBusy || !isDue) continue;
+      Object.assign(watch, { checked: current, checkedMs: nowMs, isBusy: true });
+      void this.#inTurn(() => this.#check(host, watch))
+        .catch(this.#ports.onBug)
+        .finally(() => {
+          watch.isBusy = false;
+        });
     }
   }
 
@@ -96,30 +105,36 @@ export class RulePusher implements Feature {
 
   async #check(host: ServiceHost, watch: Watch): Promise<void> {
     const { node, onBug } = this.#ports;
+    const before = this.#history.of(host);
     const aligned = await containBug(this.#align(host, false), onBug);
     const problem = aligned.ok ? null : aligned.refusal.message;
     if (aligned.ok) watch.answeredMs = this.#nowMs();
     if (problem !== null && problem !== watch.problem)
       void node.log('info', { event: 'service.hostFailed', ...host }, problem);
-    Object.assign(watch, { problem, isBusy: false });
+    watch.problem = problem;
+    if (this.#history.of(host).isDeclared) await this.#onChecked(host, aligned);
+    else if (aligned.ok && !before.isDeclared)
+      await node.propose({ type: 'serviceHost.remove', address: host.address });
   }
 
-  /** Sends only the types of rules that differ, because a client that loads rules restarts their warm-up. */
   async #align(host: ServiceHost, followsHeartbeat: boolean): Promise<Result<null>> {
-    const { node, brokers, applications } = this.#ports;
+    const { node, brokers } = this.#ports;
     const port = new CommandPort(host, brokers.isServiceAddress);
     const held = await port.rules();
     if (!held.ok) return held;
-    const versions = this.#history.update(applications().all).get(host.application);
-    if (versions === undefined) return accepted(null);
-    const differing = differingTypes(versions.current, held.value);
-    if (differing.length === 0) return accepted(null);
-    if (!followsHeartbeat && !holdsRulesOf(versions, held.value))
-      return refused('stale', unrecognisedText(host.address));
-    const sent = await port.setRules(versions.current, differing);
-    if (sent.ok)
-      void node.log('info', { event: 'service.rulesSent', ...host }, `${host.address} has got its rules`);
-    return sent;
+    const versions = this.#history.of(host);
+    const isRecognised = holdsRulesOf(versions, held.value);
+    const changes = versions.isDeclared || isRecognised ? changesFor(versions, held.value) : [];
+    if (changes.length > 0) {
+      if (!followsHeartbeat && !isRecognised) return refused('stale', unrecognisedText(host.address));
+      const sent = await port.setRules(changes);
+      if (!sent.ok) return sent;
+      const event = versions.isDeclared ? 'service.rulesSent' : 'service.rulesRemoved';
+      const outcome = versions.isDeclared ? 'has got its rules' : "has lost its removed service's rules";
+      void node.log('info', { event, ...host }, `${host.address} ${outcome}`);
+    }
+    this.#history.confirm(host, versions.current);
+    return accepted(null);
   }
 
   #nowMs(): number {

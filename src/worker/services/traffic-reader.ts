@@ -3,21 +3,27 @@
  * client keeps its own log of metrics.
  */
 import pLimit from 'p-limit';
+import { ruledResources } from '../../core/applications/services/host-counts.ts';
 import { SERVICE_LIMITS } from '../../core/applications/services/limits.ts';
 import {
-  differingTypes,
+  changesFor,
   holdsRulesOf,
   type RuleHistory,
   unrecognisedText,
 } from '../../core/applications/services/rule-history.ts';
-import { sentinelRulesOf } from '../../core/applications/services/sentinel-rules.ts';
 import { type HostTraffic, type ServiceViews, trafficOf } from '../../core/applications/services/traffic.ts';
-import type { Service, ServiceHost } from '../../core/state/applications/service.ts';
+import { type Service, type ServiceHost, serviceHostKey } from '../../core/state/applications/service.ts';
 import type { Feature, FeaturePorts } from '../feature.ts';
 import { isDoneWithin } from '../shared-results.ts';
 import { CommandPort } from './command-port.ts';
 
-type Kept = { traffic: HostTraffic; askedMs: number; fetching: Promise<void> | null };
+type Kept = {
+  traffic: HostTraffic;
+  askedMs: number;
+  /** The host's last answer about the resources of the rules in `of`. */
+  usage: { readonly atMs: number; readonly of: Service; readonly unseen: readonly string[] } | null;
+  fetching: Promise<void> | null;
+};
 
 export class TrafficReader implements Feature {
   readonly views: ServiceViews;
@@ -55,7 +61,7 @@ export class TrafficReader implements Feature {
 
   #refreshed(host: ServiceHost, service: Service): Kept {
     const { address, hostname } = host;
-    const key = JSON.stringify(host);
+    const key = serviceHostKey(host);
     const nowMs = this.#ports.brokers.clock.now().monotonicMs;
     const unasked: HostTraffic = {
       address,
@@ -63,23 +69,42 @@ export class TrafficReader implements Feature {
       state: 'unreachable',
       problem: `${address} has not answered yet.`,
       lines: [],
+      unseen: null,
     };
     const kept = this.#kept.get(key) ?? {
       traffic: unasked,
       askedMs: Number.NEGATIVE_INFINITY,
+      usage: null,
       fetching: null,
     };
     this.#kept.set(key, kept);
     if (kept.fetching !== null || nowMs - kept.askedMs < SERVICE_LIMITS.trafficEveryMs) return kept;
     kept.askedMs = nowMs;
     kept.fetching = this.#inTurn(async () => {
-      kept.traffic = await this.#fetch(host, service, kept.traffic);
+      const traffic = await this.#fetch(host, kept.traffic);
+      kept.usage = traffic.problem === null ? await this.#usageOf(host, service, kept.usage) : null;
+      kept.traffic = { ...traffic, unseen: kept.usage?.unseen ?? null };
       kept.fetching = null;
     });
     return kept;
   }
 
-  async #fetch(host: ServiceHost, service: Service, before: HostTraffic): Promise<HostTraffic> {
+  /** A host that has seen the resource of every rule is not asked again, because its answer can be large. */
+  async #usageOf(host: ServiceHost, service: Service, before: Kept['usage']): Promise<Kept['usage']> {
+    const { isServiceAddress, clock } = this.#ports.brokers;
+    const atMs = clock.now().monotonicMs;
+    if (
+      before?.of === service &&
+      (before.unseen.length === 0 || atMs - before.atMs < SERVICE_LIMITS.seenEveryMs)
+    )
+      return before;
+    const counts = await new CommandPort(host, isServiceAddress).counts('all');
+    if (!counts.ok) return null;
+    const seen = new Set(counts.value.map(({ resource }) => resource));
+    return { atMs, of: service, unseen: ruledResources(service).filter((resource) => !seen.has(resource)) };
+  }
+
+  async #fetch(host: ServiceHost, before: HostTraffic): Promise<HostTraffic> {
     const { isServiceAddress, clock } = this.#ports.brokers;
     const port = new CommandPort(host, isServiceAddress);
     const fromWallMs = clock.now().wallMs - SERVICE_LIMITS.windowMs;
@@ -87,10 +112,10 @@ export class TrafficReader implements Feature {
     const nextWallMs = (recent.at(-1)?.wallMs ?? fromWallMs) + 1_000;
     const held = await port.rules();
     if (!held.ok) return { ...before, state: 'unreachable', problem: held.refusal.message, lines: recent };
-    const isCurrent = differingTypes(sentinelRulesOf(service), held.value).length === 0;
-    const versions = this.#history.update(this.#ports.applications().all).get(host.application);
+    const versions = this.#history.of(host);
+    const isCurrent = changesFor(versions, held.value).length === 0;
     // The calls of another program must not count as the service's.
-    if (!isCurrent && versions !== undefined && !holdsRulesOf(versions, held.value))
+    if (!isCurrent && !holdsRulesOf(versions, held.value))
       return { ...before, state: 'outdated', problem: unrecognisedText(host.address), lines: recent };
     const added = await port.metrics(nextWallMs);
     if (!added.ok) return { ...before, state: 'unreachable', problem: added.refusal.message, lines: recent };

@@ -15,8 +15,8 @@ const LANES = {
   standalone: { 'idc-a': ['10.1.0.2:80'] },
 };
 
-async function open(isServiceAddress = (address: string) => address.startsWith('127.')) {
-  const node = fakeNode();
+async function open(isServiceAddress = (address: string) => address.startsWith('127.'), level?: number) {
+  const node = fakeNode(level);
   node.answer = () => accepted({ kind: 'current', index: node.store.appliedIndex });
   const listener = await openListener(node, undefined, undefined, undefined, { isServiceAddress });
   const apply = (...of: Parameters<typeof bodyOf>) =>
@@ -81,6 +81,27 @@ describe('a service', () => {
       [['127.0.0.2:8719'], recorded],
     );
     assert.equal(await (await open((address) => address === '127.0.0.2')).beat(own), 403);
+  });
+
+  it('that is removed keeps its hosts recorded, so that the leader can take its rules from them', async () => {
+    const { node, apply, beat } = await open();
+    await apply('pay', 'S4', { service: {} });
+    await beat('app=pay&ip=127.0.0.1&port=8719');
+    await apply('pay', 'S4');
+    assert.equal(await beat('app=pay&ip=127.0.0.1&port=8719'), 404);
+    assert.equal(node.store.serviceHosts.size, 1);
+    assert.equal(await beat('app=another&ip=127.0.0.1&port=8719'), 404);
+    assert.equal(node.store.serviceHosts.size, 0);
+  });
+
+  it('has bounds only once every node can read them', async () => {
+    const body = bodyOf('pay', 'S4', { service: { bounds: { breakerOpenMs: null } } });
+    await (await open(undefined, 9)).refusal('upgradeUnfinished', '/v1/applications', body);
+    const { node, ask } = await open();
+    await ask(ENDPOINTS.applicationApply, '/v1/applications', body);
+    assert.deepEqual(node.store.applications.get('default/pay')?.service, {
+      bounds: { breakerOpenMs: null },
+    });
   });
 });
 

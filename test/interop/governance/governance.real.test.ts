@@ -68,7 +68,7 @@ describe('the commonest cases', NEEDS_JAVA, () => {
     await report(t, await searchEachKind(await ground.get(), true));
   });
 
-  test('services: a service gets its rules from the file', async (t) => {
+  test('services: a service gets and loses its rules by the file, and its owner is alerted', async (t) => {
     await report(t, await tryServices(await ground.get()));
   });
 });

@@ -1,90 +1,114 @@
 /** The rules of a service at a command port whose process changes. */
 import assert from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
-import { text } from 'node:stream/consumers';
 import { type TestContext, test } from 'node:test';
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { SERVICE_LIMITS } from '../../../src/core/applications/services/limits.ts';
 import { RuleHistory } from '../../../src/core/applications/services/rule-history.ts';
-import { applicationSchema } from '../../../src/core/state/applications/application.ts';
-import { ownershipOf } from '../../../src/core/state/applications/ownership.ts';
+import type { Result } from '../../../src/core/primitives/refusal.ts';
 import { RulePusher } from '../../../src/worker/services/rule-pusher.ts';
+import { TrafficReader } from '../../../src/worker/services/traffic-reader.ts';
+import { checkoutWith } from '../../core/applications/services/fixture.ts';
+import { openCommandPort } from '../../support/command-port.ts';
 
-type Rule = { readonly resource: string; readonly count: number };
+const OWN_RULE = { resource: 'database', count: 10, limitApp: 'default' };
 
-async function openCommandPort(t: TestContext) {
-  const program: { flow: Rule[] } = { flow: [] };
-  const server = createServer(async (request, response) => {
-    const form = new URLSearchParams(await text(request));
-    if (form.get('type') === 'flow') program.flow = JSON.parse(decodeURIComponent(form.get('data') ?? ''));
-    const rules = request.url === '/getRules?type=flow' ? program.flow : [];
-    response.end(JSON.stringify(request.url === '/basicInfo' ? { machine: 'shared' } : rules));
-  });
-  await once(server.listen(0, '127.0.0.1'), 'listening');
-  t.after(() => server.close());
-  return { program, address: `127.0.0.1:${(server.address() as AddressInfo).port}` };
-}
-
-const checkoutWith = (perSecond: number) =>
-  applicationSchema.parse({
-    cluster: 'default',
-    name: 'checkout',
-    owner: '',
-    contact: '',
-    businessLine: '',
-    class: 'S1',
-    bounds: {},
-    topics: [],
-    consumerGroups: [],
-    service: { flowRules: { pay: { perSecond } } },
-    appliedWallMs: 0,
-  });
+const paying = (perSecond: number) => [checkoutWith({ flowRules: { pay: { perSecond } } })];
 
 async function open(t: TestContext) {
-  const { program, address } = await openCommandPort(t);
-  const host = { address, application: 'default/checkout', hostname: 'shared' };
-  const log = new EventEmitter();
-  const tier = { all: [checkoutWith(20)], monotonicMs: 0 };
+  const program = await openCommandPort(t);
+  const host = { address: `127.0.0.1:${program.port}`, application: 'default/checkout', hostname: 'shared' };
+  const events = new EventEmitter();
+  const tier = { all: paying(20), monotonicMs: 0, wallMs: 0 };
   const ports = {
     node: {
       serviceHosts: async () => [host],
-      log: async (_level: string, { event }: { event: string }) => log.emit('line', event),
+      log: async (_level: string, { event }: { event: string }) => events.emit('logged', event),
+      propose: async ({ type }: { type: string }) => events.emit('checked', type),
     },
     brokers: { clock: { now: () => tier }, isServiceAddress: () => true },
-    applications: () => ({ all: tier.all, ...ownershipOf([]) }),
-    onBug: (error: unknown) => log.emit('error', error),
+    applications: () => tier,
+    onBug: (error: unknown) => events.emit('error', error),
   };
-  const pusher = new RulePusher(ports as never, new RuleHistory());
-  const outcomeOf = async (action: () => unknown): Promise<string> => {
+  const onChecked = async (_host: unknown, checked: Result<null>): Promise<void> =>
+    void events.emit('checked', checked.ok ? 'right' : 'failed');
+  const newPusher = () => new RulePusher(ports as never, new RuleHistory(() => tier.all), onChecked);
+  let pusher = newPusher();
+  const outcomeOf = async (event: string, action: () => unknown): Promise<string> => {
     tier.monotonicMs += SERVICE_LIMITS.checkEveryMs;
-    const [[event]] = await Promise.all([once(log, 'line'), action()]);
-    return `${event}: ${program.flow.map(({ resource, count }) => `${resource}=${count}`)}`;
+    const [[outcome]] = await Promise.all([once(events, event), action()]);
+    // The pusher releases the host after it has reported.
+    await nextTurn();
+    return `${outcome}: ${program.flowText()}`;
   };
   return {
     program,
     tier,
-    afterHeartbeat: () => outcomeOf(() => pusher.views.serviceHeartbeat(host)),
-    afterCheck: () => outcomeOf(() => pusher.tick(true)),
+    reader: new TrafficReader(ports as never, new RuleHistory(() => tier.all)),
+    afterHeartbeat: () => outcomeOf('logged', () => pusher.views.serviceHeartbeat(host)),
+    afterCheck: () => outcomeOf('checked', () => pusher.tick(true)),
+    /** The new leader's worker has not run before. */
+    elect(): void {
+      pusher = newPusher();
+    },
   };
 }
 
-test('a host gets its rules with its heartbeat, and a change without one', async (t) => {
+test('a host gets its rules with its first heartbeat, and a change without one', async (t) => {
   const { program, tier, afterHeartbeat, afterCheck } = await open(t);
-  program.flow = [{ resource: 'from-its-code', count: 1 }];
-  assert.equal(await afterHeartbeat(), 'service.rulesSent: pay=20');
-  tier.all = [checkoutWith(50)];
-  assert.equal(await afterCheck(), 'service.rulesSent: pay=50');
+  program.flow = [OWN_RULE, { ...OWN_RULE, resource: 'pay' }];
+  assert.equal(await afterHeartbeat(), 'service.rulesSent: database=10,pay=20');
+  tier.all = paying(50);
+  assert.equal(await afterCheck(), 'right: database=10,pay=50');
 });
 
 test("another program at a host's address keeps its rules, also if it has none", async (t) => {
   for (const [flow, kept] of [
-    [[{ resource: 'database', count: 10 }], 'database=10'],
+    [[OWN_RULE], 'database=10'],
     [[], ''],
   ] as const) {
-    const { program, afterHeartbeat, afterCheck } = await open(t);
+    const { program, tier, afterHeartbeat, afterCheck } = await open(t);
     await afterHeartbeat();
     program.flow = [...flow];
-    assert.equal(await afterCheck(), `service.hostFailed: ${kept}`);
+    assert.equal(await afterCheck(), `failed: ${kept}`);
+    tier.all = [];
+    assert.equal(await afterCheck(), `serviceHost.remove: ${kept}`);
   }
+});
+
+test('a rule that leaves the file, alone or with its section or application, leaves the host under a new leader', async (t) => {
+  for (const [all, outcome] of [
+    [[checkoutWith({})], 'right'],
+    [[checkoutWith(undefined)], 'serviceHost.remove'],
+    [[], 'serviceHost.remove'],
+  ] as const) {
+    const { program, tier, afterHeartbeat, afterCheck, elect } = await open(t);
+    program.flow = [OWN_RULE];
+    await afterHeartbeat();
+    tier.all = [...all];
+    elect();
+    assert.equal(await afterCheck(), `${outcome}: database=10`);
+  }
+});
+
+test("a host that keeps no ids loses its rules too, and keeps a rule that has since moved into the program's code", async (t) => {
+  const { program, tier, afterHeartbeat, afterCheck } = await open(t);
+  program.keepsIds = false;
+  await afterHeartbeat();
+  const sent = program.flow;
+  tier.all = [checkoutWith({})];
+  assert.equal(await afterCheck(), 'right: ');
+  program.flow = sent;
+  assert.equal(await afterCheck(), 'right: pay=20');
+});
+
+test('a rule is unused until a host has seen its resource', async (t) => {
+  const { program, tier, reader, afterHeartbeat } = await open(t);
+  const unused = async () =>
+    (await reader.views.serviceTraffic({ application: 'default/checkout' })).unusedResources;
+  await afterHeartbeat();
+  assert.deepEqual(await unused(), ['pay']);
+  program.seen = ['pay'];
+  tier.monotonicMs += SERVICE_LIMITS.seenEveryMs;
+  assert.deepEqual(await unused(), []);
 });

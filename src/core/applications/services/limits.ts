@@ -5,16 +5,24 @@ export const SERVICE_LIMITS = {
   checksPerSecond: 100,
   callsAtOnce: 32,
   callTimeoutMs: 2_000,
-  answerBytes: 1024 * 1024,
+  /** It fits the counters of 6,000 resources, which is the most that Sentinel guards. */
+  answerBytes: 4 * 1024 * 1024,
   /** A heartbeat shows whose an address is for this long. A successor needs longer to start at that address. */
   heartbeatProvesMs: 1_000,
-  /** The earlier versions of a service's rules by which a node recognises the service's hosts. */
-  earlierRules: 8,
   /** A host that has not answered with the service's rules for this long is forgotten, until its next heartbeat. */
   forgetAfterMs: 600_000,
+  /** Sentinel's longer counters cover this time. An alert about calls is cleared this long after its condition last held. */
+  countedMs: 60_000,
+  judgeEveryMs: 2_000,
+  /** The alert about unreadable hosts is cleared after this time, which outlasts the pause between two heartbeats. */
+  readAgainMs: 30_000,
+  /** The most resources that one alert describes. */
+  resourcesNamed: 3,
   /** The time of which calls are shown. They are fetched only while somebody looks, and at most every `trafficEveryMs`. */
   windowMs: 120_000,
   trafficEveryMs: 1_000,
+  /** While a host has not seen the resource of some rule, it is asked this often which resources it has seen. */
+  seenEveryMs: 5_000,
   /** The lines that one call fetches and that are kept of one host, and the rows of an answer. */
   linesPerCall: 3_000,
   linesPerHost: 12_000,

@@ -1,11 +1,14 @@
 /** A service's rules in the form of Alibaba Sentinel's `FlowRule` and `DegradeRule`. */
 import { FLOW_BEHAVIOURS } from '../../primitives/applications.ts';
+import { groupBy } from '../../primitives/lists.ts';
 import type { Breaker, FlowRule, Service } from '../../state/applications/service.ts';
 
 export type SentinelRule = Readonly<Record<string, unknown>>;
 export const RULE_TYPES = ['flow', 'degrade'] as const;
 export type RuleType = (typeof RULE_TYPES)[number];
 export type SentinelRules = Readonly<Record<RuleType, readonly SentinelRule[]>>;
+
+export const NO_RULES: SentinelRules = { flow: [], degrade: [] };
 
 const FLOW_GRADE_QPS = 1;
 const BREAKER_GRADES = { slowShare: 0, errorShare: 1, errors: 2 } as const;
@@ -51,10 +54,16 @@ export const sentinelRulesOf = ({ flowRules = {}, breakers = {} }: Service): Sen
   })),
 });
 
-/** A client lists its rules in any order, and with further fields. */
-export function isSameRules(wanted: readonly SentinelRule[], held: readonly SentinelRule[]): boolean {
-  const byResource = new Map(held.map((rule) => [rule['resource'], rule]));
-  const isHeld = (rule: SentinelRule): boolean =>
-    Object.entries(rule).every(([field, value]) => byResource.get(rule['resource'])?.[field] === value);
-  return wanted.length === held.length && wanted.every(isHeld);
+/** A client lists a rule with further fields. */
+export const isSameRule = (wanted: SentinelRule, held: SentinelRule): boolean =>
+  wanted['resource'] === held['resource'] &&
+  Object.entries(wanted).every(([field, value]) => held[field] === value);
+
+/** A client lists its rules in any order. */
+export function includesRules(held: readonly SentinelRule[], wanted: readonly SentinelRule[]): boolean {
+  const byResource = groupBy(held, (rule) => rule['resource']);
+  return wanted.every((rule) => byResource.get(rule['resource'])?.some((one) => isSameRule(rule, one)));
 }
+
+export const isSameRules = (one: readonly SentinelRule[], other: readonly SentinelRule[]): boolean =>
+  one.length === other.length && includesRules(one, other);

@@ -1,6 +1,7 @@
 /** Turns the metric lines of a service's hosts into what `GET /v1/services/NAME/traffic` answers. */
 import type { Service, ServiceHost } from '../../state/applications/service.ts';
 import { SLOW_MS } from '../../streams/session-messages.ts';
+import { ruledResources } from './host-counts.ts';
 import { SERVICE_LIMITS } from './limits.ts';
 
 type Calls = { passed: number; blocked: number; failed: number; slow: number };
@@ -19,6 +20,8 @@ export type HostTraffic = {
   readonly state: 'current' | 'outdated' | 'unreachable';
   readonly problem: string | null;
   readonly lines: readonly MetricLine[];
+  /** The resources of rules that the host has not seen since its start. It is null if the host has not said. */
+  readonly unseen: readonly string[] | null;
 };
 
 export type TrafficQuery = {
@@ -42,6 +45,14 @@ export const parseMetricLines = (text: string): MetricLine[] =>
 /** A metric line has an underscore for each bar in a resource's name. */
 const byMetricName = <Rule>(rules: Readonly<Record<string, Rule>> = {}): ReadonlyMap<string, Rule> =>
   new Map(Object.entries(rules).map(([resource, rule]) => [resource.replaceAll('|', '_'), rule]));
+
+/** A rule for such a resource has never acted, often because the name is mistyped. Hosts that cannot be read do not count. */
+function unusedResources(service: Service, hosts: readonly HostTraffic[]): string[] {
+  const lists = hosts.flatMap(({ unseen }) => (unseen === null ? [] : new Set(unseen)));
+  return lists.length === 0
+    ? []
+    : ruledResources(service).filter((resource) => lists.every((unseen) => unseen.has(resource)));
+}
 
 export function trafficOf(service: Service, hosts: readonly HostTraffic[], query: TrafficQuery) {
   const breakers = byMetricName(service.breakers);
@@ -71,7 +82,8 @@ export function trafficOf(service: Service, hosts: readonly HostTraffic[], query
   const limitPerSecond = rule === undefined ? null : rule.perSecond * plotted.length;
   return {
     windowMs: SERVICE_LIMITS.windowMs,
-    hosts: hosts.map(({ lines: _, ...host }) => host),
+    hosts: hosts.map(({ address, hostname, state, problem }) => ({ address, hostname, state, problem })),
+    unusedResources: unusedResources(service, hosts),
     rows: rows.slice(0, SERVICE_LIMITS.rows),
     leftOff: Math.max(0, rows.length - SERVICE_LIMITS.rows),
     plot:
@@ -83,5 +95,5 @@ export function trafficOf(service: Service, hosts: readonly HostTraffic[], query
 
 export type ServiceViews = { serviceTraffic(query: TrafficQuery): Promise<ReturnType<typeof trafficOf>> };
 
-/** Has the worker send the service's rules to a host whose heartbeat has just arrived. It does not wait for the host. */
+/** Has the worker bring the rules of a host up to date whose heartbeat has just arrived. It does not wait for the host. */
 export type HeartbeatViews = { serviceHeartbeat(host: ServiceHost): void };

@@ -226,6 +226,7 @@ export const APPLICATION_COMMANDS = [
       'application.topics.approvedGrants': APPLY_LEVEL,
       'application.consumerGroups.approvedGrants': APPLY_LEVEL,
       keepApprovedGrants: APPLY_LEVEL,
+      'application.service.bounds': 10,
       'application.writesTo': GRANTS_LEVEL,
       'application.bounds.minMembers': TOPICS_LEVEL,
       'application.topics.bounds.minMembers': TOPICS_LEVEL,

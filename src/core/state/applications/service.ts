@@ -25,9 +25,18 @@ export const breakerSchema = z.strictObject({
 });
 export type Breaker = Replicated<typeof breakerSchema>;
 
+/** Null switches an alert off. An absent bound is that of the application's class. */
+const serviceBoundsSchema = z.strictObject({
+  breakerOpenMs: amount.nullable().optional(),
+  callsBlockedMs: amount.nullable().optional(),
+  blockedShare: amount.optional(),
+  hostsUnreadableMs: amount.nullable().optional(),
+});
+
 export const serviceSchema = z.strictObject({
   flowRules: z.record(textSchema, flowRuleSchema).optional(),
   breakers: z.record(textSchema, breakerSchema).optional(),
+  bounds: serviceBoundsSchema.optional(),
   calls: z.record(textSchema, textSchema).optional(),
   lanes: z.partialRecord(z.enum(LANES), z.record(textSchema, z.array(textSchema))).optional(),
 });
@@ -42,6 +51,10 @@ export const serviceHostSchema = z.strictObject({
   hostname: textSchema,
 });
 export type ServiceHost = Replicated<typeof serviceHostSchema>;
+
+/** Unlike the address, this key changes when another service or machine takes the host's place. */
+export const serviceHostKey = ({ address, application, hostname }: ServiceHost): string =>
+  `${address} ${application} ${hostname}`;
 
 /** The lane and the business line of a broker group or broker set. An empty business line serves all. */
 export const laneRecordSchema = z.strictObject({

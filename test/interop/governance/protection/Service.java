@@ -3,21 +3,25 @@ import com.alibaba.csp.sentinel.SphU;
 import com.alibaba.csp.sentinel.Tracer;
 import com.alibaba.csp.sentinel.node.Node;
 import com.alibaba.csp.sentinel.slots.block.BlockException;
+import com.alibaba.csp.sentinel.slots.block.flow.FlowRule;
+import com.alibaba.csp.sentinel.slots.block.flow.FlowRuleManager;
 import com.alibaba.csp.sentinel.slots.block.flow.controller.WarmUpController;
 import com.alibaba.csp.sentinel.util.TimeUtil;
 import java.lang.reflect.Proxy;
+import java.util.Collections;
 import java.util.StringJoiner;
 
 /**
  * A service with nothing but stock Alibaba Sentinel. It is called 100 times a second at the resource `pay`, and as often at
- * `recommend`, which always fails. After every 100 rounds it prints what has passed. Its first line is Sentinel's own
- * warm-up curve, for the target and the seconds in its parameters.
+ * `recommend`, which always fails. After every 100 rounds it prints what has passed, and whether it still has the rule that
+ * its own code sets. Its first line is Sentinel's own warm-up curve, for the target and the seconds in its parameters.
  */
 public final class Service {
   private static final int ROUNDS_PER_SECOND = 100;
 
   public static void main(String[] parameters) throws Exception {
     System.out.println("curve " + new Curve(Integer.parseInt(parameters[0]), Integer.parseInt(parameters[1])).rates());
+    FlowRuleManager.loadRules(Collections.singletonList(new FlowRule("database").setCount(10)));
     for (;;) {
       long startedNanos = System.nanoTime();
       int paid = 0;
@@ -27,6 +31,7 @@ public final class Service {
         if (call("recommend", true)) recommended++;
         Thread.sleep(Math.max(0, round * 1_000 / ROUNDS_PER_SECOND - (System.nanoTime() - startedNanos) / 1_000_000));
       }
+      System.out.println("own " + (FlowRuleManager.hasConfig("database") ? 1 : 0));
       System.out.println("passed " + paid + " " + recommended);
     }
   }
