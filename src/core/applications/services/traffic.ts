@@ -79,7 +79,7 @@ export function trafficOf(service: Service, hosts: readonly HostTraffic[], query
   const lines = plotted.flatMap((host) => host.lines.filter((line) => line.resource === resource));
   const seconds = sumsBy(lines, (line) => line.wallMs).map(([wallMs, calls]) => ({ wallMs, ...calls }));
   const rule = byMetricName(service.flowRules).get(resource ?? '');
-  const limitPerSecond = rule === undefined ? null : rule.perSecond * plotted.length;
+  const limitPerSecond = rule === undefined || plotted.length === 0 ? null : rule.perSecond * plotted.length;
   return {
     windowMs: SERVICE_LIMITS.windowMs,
     hosts: hosts.map(({ address, hostname, state, problem }) => ({ address, hostname, state, problem })),
