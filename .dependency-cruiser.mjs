@@ -159,6 +159,7 @@ const mayImport = {
       'node',
       'p-limit',
       'uuid',
+      '@opentelemetry',
       '@standard-schema',
       '@platformatic',
       'rocketmq-client-nodejs',

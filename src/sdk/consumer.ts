@@ -12,6 +12,8 @@ import { RouteClient } from './route-client.ts';
 import { type SdkListener, shielded } from './sdk-event.ts';
 import { onAbort } from './signals.ts';
 import { systemLinks, systemTier, systemTime } from './system-ports.ts';
+import { tracedHandler } from './tracing/handler-span.ts';
+import { untraced } from './tracing/open-telemetry.ts';
 
 const SOURCES = { kafka: openKafkaSource, rocketmq: openRocketmqSource } as const;
 
@@ -81,11 +83,13 @@ export class Consumer<Value = unknown> {
   /** Stops reading, waits at most `timeoutMs` (default 5 s) for running handlers, and releases the queues. */
   async close(timeoutMs?: number): Promise<void> {
     this.#isClosed = true;
-    if (this.#member === null) return;
+    const member = this.#member;
+    if (member === null) return;
     this.#leaveSignal();
     this.#loop?.end();
     // If this method is the listener of a process signal, `timeoutMs` is the signal's name.
-    await this.#member.close(Number(timeoutMs ?? Number.NaN) >= 0 ? Number(timeoutMs) : undefined);
+    const waitMs = Number(timeoutMs ?? Number.NaN) >= 0 ? Number(timeoutMs) : undefined;
+    await untraced(() => member.close(waitMs));
   }
 
   /** Closes the consumer at the end of `await using`. */
@@ -104,12 +108,13 @@ export class Consumer<Value = unknown> {
     const settings = {
       ...checked.value,
       ...reading,
+      handler: tracedHandler(reading.handler, checked.value.consumerGroup),
       demand,
       cluster,
       idc: idc.value,
       onEvent: this.#onEvent,
     };
-    this.#member = new GroupMember(settings, {
+    const member = new GroupMember(settings, {
       time: systemTime(),
       tier: systemTier(options, this.#routes),
       openLink: systemLinks(options),
@@ -117,8 +122,9 @@ export class Consumer<Value = unknown> {
       openSource: (place, reader) => SOURCES[place.cluster.kind](place, options, reader),
       allocate: (topic) => this.#allocate(topic, settings),
     });
+    this.#member = member;
     if (options.signal != null) this.#leaveSignal = onAbort(options.signal, () => void this.close());
-    this.#member.start();
+    untraced(() => member.start());
     return accepted(null);
   }
 

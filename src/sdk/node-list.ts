@@ -2,6 +2,7 @@
 import { setMaxListeners } from 'node:events';
 import { SDK_LIMITS } from './limits.ts';
 import { askNode, type NodeAnswer, type NodeQuestion } from './node-http.ts';
+import { untraced } from './tracing/open-telemetry.ts';
 
 type Outage = { readonly sinceMs: number; readonly nextTryMs: number; readonly detail: string };
 
@@ -81,7 +82,7 @@ export class NodeList {
         turns += 1;
         open += 1;
         waitFor(turn);
-        const asked = await ask(node, turn, over.signal);
+        const asked = await untraced(() => ask(node, turn, over.signal));
         open -= 1;
         if (over.signal.aborted) return;
         if (isFinal(asked, node)) {

@@ -12,7 +12,7 @@ import { isTag, TAG_EXPECTED, TAG_PROPERTY } from '../core/primitives/tags.ts';
 import { DELAYED_LIMITS } from '../core/streams/delayed.ts';
 import { SDK_LIMITS } from './limits.ts';
 import { isSchema } from './message-schema.ts';
-import { type EncodedMessage, encodeMessage, traceOf } from './stream-message.ts';
+import { type EncodedMessage, encodeMessage, type Properties, traceOf } from './stream-message.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 
@@ -131,12 +131,13 @@ export type CheckedMessage = {
 
 /**
  * Validates and encodes a message. Null fields count as omitted. With a schema, the caller still has to check the
- * JSON body.
+ * JSON body. `carried` has the properties that carry OpenTelemetry's context.
  */
 export function readMessage(
   id: string,
   message: unknown,
   schema: StandardSchemaV1 | undefined,
+  carried: Properties | null = null,
 ): Result<CheckedMessage> {
   if (!isRecord(message)) return wrongInput('message', message, 'an object such as `{ body: "hello" }`');
   for (const name of ['id', 'key']) {
@@ -161,12 +162,21 @@ export function readMessage(
   const { tag } = message;
   if (tag != null && !isTag(tag)) return wrongInput('tag', tag, TAG_EXPECTED);
   const tagged = tag == null ? given.value : { ...given.value, [TAG_PROPERTY]: tag };
-  const properties = trace === null ? tagged : { ...tagged, ...trace };
+  const own = trace === null ? tagged : { ...tagged, ...trace };
+  const properties = carried === null ? own : withCarried(own ?? {}, carried);
   const key = textOf(message['key']);
   const encoded = encodeMessage(id, { body: body.value, key, properties, delayMs }, Date.now());
   if (!encoded.ok) return encoded;
   const hasLostTrace = trace === null && carrier?.['traceparent'] != null;
   return accepted({ key, body: body.value, delayMs, encoded: encoded.value, hasLostTrace });
+}
+
+/** The message's own properties win. One with its own trace context gets only the baggage, which belongs to no trace. */
+function withCarried(own: Properties, carried: Properties): Properties | undefined {
+  const { baggage } = carried;
+  const added = traceOf(own) === null ? carried : baggage === undefined ? {} : { baggage };
+  const all = { ...added, ...own };
+  return Object.keys(all).length === 0 ? undefined : all;
 }
 
 const isByte = (value: unknown): boolean => typeof value === 'number' && (value & 0xff) === value;

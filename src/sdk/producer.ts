@@ -7,7 +7,7 @@ import { setMaxListeners } from 'node:events';
 import type { ConnectionOptions } from 'node:tls';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import { must } from '../core/primitives/assert.ts';
-import type { Refusal, Result } from '../core/primitives/refusal.ts';
+import { accepted, type Refusal, type Result } from '../core/primitives/refusal.ts';
 import type { ExternalOptions } from './external/port.ts';
 import { pause, SDK_LIMITS } from './limits.ts';
 import { parseBody } from './message-schema.ts';
@@ -19,8 +19,10 @@ import { type Call, type Send, SendAttempts } from './send-attempts.ts';
 import { ABORTED, CLOSED, type SendOutcome, type SendRefusal } from './send-outcome.ts';
 import type { SendQueue } from './send-queue.ts';
 import { onAbort, unlessAborted } from './signals.ts';
-import type { OutgoingMessage } from './stream-message.ts';
+import type { OutgoingMessage, Properties } from './stream-message.ts';
 import { defaultApplication } from './system-ports.ts';
+import { openTelemetry, untraced } from './tracing/open-telemetry.ts';
+import { inSendSpan } from './tracing/send-span.ts';
 
 export type { SendOutcome };
 
@@ -197,22 +199,31 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
     return this.close();
   }
 
-  async #send(topic: string, messages: readonly unknown[], options: unknown): Promise<SendOutcome[]> {
+  #send(topic: string, messages: readonly unknown[], options: unknown): Promise<SendOutcome[]> {
+    const telemetry = openTelemetry();
+    return telemetry === null
+      ? this.#sendWith(null, topic, messages, options)
+      : inSendSpan(telemetry, topic, messages, (carried) =>
+          this.#sendWith(carried, topic, messages, options),
+        );
+  }
+
+  async #sendWith(
+    carried: Properties | null,
+    topic: string,
+    messages: readonly unknown[],
+    options: unknown,
+  ): Promise<SendOutcome[]> {
     const ids = messages.map(idOf);
     const signal = readSignal(options);
     if (this.#isClosed) return this.#refuse(ids, CLOSED);
     if (!this.#options.checked.ok) return this.#refuse(ids, this.#options.checked.refusal);
     if (!signal.ok) return this.#refuse(ids, signal.refusal);
     const schema = this.#schemas.get(topic);
-    const sends: Send[] = [];
-    let bytes = 0;
-    for (const id of ids) {
-      const message = readMessage(id, messages[sends.length], schema);
-      if (!message.ok) return this.#refuse(ids, placed(message.refusal, sends.length, ids.length));
-      if (message.value.hasLostTrace) this.#tell(LOST_TRACE);
-      sends.push({ id, message: message.value, outcome: null, next: 'afterPause' });
-      bytes += message.value.encoded.bytes;
-    }
+    const read = this.#read(ids, messages, schema, carried);
+    if (!read.ok) return this.#refuse(ids, read.refusal);
+    const { sends, bytes } = read.value;
+    for (const { message } of sends) if (message.hasLostTrace) this.#tell(LOST_TRACE);
     const excess = this.#excess(sends.length, bytes);
     if (excess !== null) return this.#refuse(ids, excess);
     let startedMs = performance.now();
@@ -229,7 +240,7 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
         // The wait for a limit does not make a send slow.
         startedMs = performance.now();
       }
-      await this.#attempts.run(call);
+      await untraced(() => this.#attempts.run(call));
       const durationMs = performance.now() - startedMs;
       return sends.map((send) => this.#conclude(call, send, durationMs));
     } finally {
@@ -237,12 +248,26 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
     }
   }
 
+  /** Tracing must not make a send fail, so messages that have no room for its context go without it. */
+  #read(
+    ids: readonly string[],
+    messages: readonly unknown[],
+    schema: StandardSchemaV1 | undefined,
+    carried: Properties | null,
+  ): Result<Batch> {
+    const batch = readBatch(ids, messages, schema, carried);
+    if (carried === null || fits(batch)) return batch;
+    const bare = readBatch(ids, messages, schema, null);
+    if (fits(bare)) this.#tell(NO_ROOM_FOR_TRACE);
+    return bare;
+  }
+
   async #awaitTurn(
     queue: SendQueue,
     { topic, sends, deadlineMs, signal }: Call,
   ): Promise<SendRefusal | null> {
     if (this.#closing.signal.aborted) return CLOSED;
-    if (queue.awaitsRoute) void this.#attempts.freshRoute(topic, null);
+    if (queue.awaitsRoute) void untraced(() => this.#attempts.freshRoute(topic, null));
     const untilMs = deadlineMs - (1 - SDK_LIMITS.rates.waitShare) * this.#options.numbers.sendTimeoutMs;
     const admission = await queue.wait({
       messages: sends.length,
@@ -344,6 +369,33 @@ const LOST_TRACE: Refusal = {
   code: 'invalidRequest',
   message: '`trace.traceparent` is not a valid W3C trace context. The message is sent without it.',
 };
+
+const NO_ROOM_FOR_TRACE: Refusal = {
+  code: 'bodyTooLarge',
+  message:
+    'A message or batch is at its limit of bytes or properties, so it is sent without the context of its trace.',
+};
+
+type Batch = { readonly sends: readonly Send[]; readonly bytes: number };
+
+const fits = (batch: Result<Batch>): boolean => batch.ok && batch.value.bytes <= SDK_LIMITS.bytesPerCall;
+
+function readBatch(
+  ids: readonly string[],
+  messages: readonly unknown[],
+  schema: StandardSchemaV1 | undefined,
+  carried: Properties | null,
+): Result<Batch> {
+  const sends: Send[] = [];
+  let bytes = 0;
+  for (const id of ids) {
+    const message = readMessage(id, messages[sends.length], schema, carried);
+    if (!message.ok) return { ok: false, refusal: placed(message.refusal, sends.length, ids.length) };
+    sends.push({ id, message: message.value, outcome: null, next: 'afterPause' });
+    bytes += message.value.encoded.bytes;
+  }
+  return accepted({ sends, bytes });
+}
 
 /** Names the message for which a whole batch is refused. */
 function placed(refusal: Refusal, index: number, messages: number): Refusal {

@@ -3,6 +3,7 @@ import { unreachable } from '../core/primitives/assert.ts';
 import { messageOf } from '../core/primitives/error-message.ts';
 import type { RefusalCode } from '../core/primitives/refusal.ts';
 import { visibleText } from '../core/primitives/visible-text.ts';
+import { asApplication } from './tracing/open-telemetry.ts';
 
 /** The events of a producer or consumer. Without a listener, failures go to standard error. */
 export type SdkEvent =
@@ -120,7 +121,7 @@ export function shielded(listener: SdkListener | undefined): SdkListener {
   const hear: (event: SdkEvent) => unknown = listener ?? printFailures();
   return (event) => {
     try {
-      const returned = hear(event);
+      const returned = asApplication(() => hear(event));
       if (returned instanceof Promise) returned.catch(() => undefined);
     } catch {
       // The listener itself failed, so there is nowhere to report this.

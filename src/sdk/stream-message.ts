@@ -10,6 +10,8 @@ import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import { ONLY_FOR_FIELD } from '../core/streams/keys.ts';
 import { SDK_LIMITS } from './limits.ts';
 
+export type Properties = Readonly<Record<string, string>>;
+
 /** What `Producer.send` takes. */
 export type OutgoingMessage<Body = string | Uint8Array> = {
   /** A text or bytes; on a topic with a schema, a value that the schema takes. */
@@ -30,7 +32,10 @@ export type OutgoingMessage<Body = string | Uint8Array> = {
    * 0 or less there is no delay.
    */
   readonly delayMs?: number;
-  /** Anything with `traceparent` and `tracestate`: the headers of a request, or the `trace` of a delivery. */
+  /**
+   * Anything with `traceparent` and `tracestate`: the headers of a request, or the `trace` of a delivery. Without it, an
+   * application with OpenTelemetry sends the context of the send's span.
+   */
   readonly trace?: Readonly<Record<string, unknown>> | null;
 };
 
