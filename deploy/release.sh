@@ -7,7 +7,7 @@ usage() {
   cat <<'END'
 usage: deploy/release.sh [DIRECTORY]
 
-Builds the npm package, the Helm chart, and the three jars with their POMs from the current commit, and lists their
+Builds the two npm packages, the Helm chart, and the three jars with their POMs from the current commit, and lists their
 checksums in SHA256SUMS. DIRECTORY has to be new or empty; the default is dist/release/VERSION-COMMIT.
 The script needs Linux, git, Node.js, a JDK, Maven and Helm. It runs no tests, and publishes nothing.
 END
@@ -71,8 +71,9 @@ take_module spring pollux-rocketmq-spring-boot-starter
 take_module broker pollux-rocketmq-broker
 
 step 'install npm packages' npm ci --include=dev --ignore-scripts --loglevel=error >&2
-# The script `prepare` builds the package, so it has to run even if the user's npm ignores scripts.
+# The script `prepare` builds both packages, so it has to run even if the user's npm ignores scripts.
 step 'build the package' npm pack --ignore-scripts=false --loglevel=error --pack-destination "$files" >&2
+step 'pack the package for clients' npm pack ./dist/client --loglevel=error --pack-destination "$files" >&2
 
 cd "$files"
 sha256sum pollux-* >SHA256SUMS

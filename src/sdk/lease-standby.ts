@@ -3,8 +3,9 @@
  * does not keep the process alive.
  */
 import type { ConnectionOptions } from 'node:tls';
-import { Worker } from 'node:worker_threads';
+import type { Worker } from 'node:worker_threads';
 import { messageOf } from '../core/primitives/error-message.ts';
+import { startLeaseThread } from './lease-thread.ts';
 import type { LeaseStandby, StandbyPlan } from './ports.ts';
 
 /** A message to the standby thread. It replaces the previous message with the same `id`. */
@@ -35,7 +36,7 @@ function startedThread(): Worker | null {
   try {
     // The application's flags and preloaded modules are not meant for this thread.
     const options = { execArgv: [], env: { ...process.env, NODE_OPTIONS: '' } };
-    thread = new Worker(new URL('./lease-worker.js', import.meta.url), options).on('error', fail);
+    thread = startLeaseThread(options).on('error', fail);
     thread.unref();
   } catch (error) {
     fail(error);

@@ -4,12 +4,13 @@
  */
 import assert from 'node:assert/strict';
 import { execFile, spawnSync } from 'node:child_process';
-import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
+import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { portsFrom } from '../../src/main/dev/local-tier.ts';
 import { codeBlocksOf } from '../manual/markdown.ts';
+import { placeClient } from '../support/client-package.ts';
 import { freeDevPort, startDev } from '../support/dev.ts';
 import { leftOutIf } from '../support/left-out.ts';
 import { long } from '../support/long.ts';
@@ -64,8 +65,7 @@ test('the guides for developers work as printed', long('governance'), async (t) 
   const dev = await startDev(t, [process.execPath, polluxEntry, 'dev', '--port', String(port)], folder);
 
   await t.test('the unit tests and the integration test pass', async () => {
-    mkdirSync(join(folder, 'node_modules'));
-    symlinkSync(repositoryRoot, join(folder, 'node_modules/pollux'));
+    await placeClient(folder);
     for (const { lead, code } of blocksOf('dev.md', 'mjs')) {
       const name = /`(\S+\.mjs)`:$/.exec(lead)?.[1] ?? assert.fail(lead);
       writeFileSync(join(folder, name), code.replace(':7400', `:${port}`));

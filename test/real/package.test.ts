@@ -1,7 +1,7 @@
 /**
  * The package as its users get it: installed from a tarball and from git into empty folders, each with a Node of its
  * own. The tier runs by `pollux dev`, the SDK's examples are type-checked, and the program of the
- * start page is run.
+ * start page is run. The manual's programs import `pollux-client`, so that package is installed too.
  * `--all` has only the tarball, because the installation from git installs all tools and builds from nothing.
  */
 
@@ -12,6 +12,7 @@ import { join } from 'node:path';
 import { after, before, describe, it, type TestContext } from 'node:test';
 import { codeBlocksOf, readText } from '../manual/markdown.ts';
 import { examples } from '../sdk/examples.ts';
+import { packClient } from '../support/client-package.ts';
 import { freeDevPort, startDev } from '../support/dev.ts';
 import { long } from '../support/long.ts';
 import { repositoryRoot } from '../support/repository.ts';
@@ -41,7 +42,8 @@ const EXAMPLE_URL = 'http://127.0.0.1:7400';
 async function install(folder: string, version: string, source: string): Promise<void> {
   mkdirSync(folder);
   writeFileSync(join(folder, 'package.json'), '{ "private": true, "type": "module" }');
-  await run(folder, 'npm', 'install', '--prefer-offline', '--loglevel=error', `node@${version}`, source);
+  const packages = [`node@${version}`, source, await packClient(directory)];
+  await run(folder, 'npm', 'install', '--prefer-offline', '--loglevel=error', ...packages);
 }
 
 after(() => rmSync(directory, { recursive: true, force: true }));

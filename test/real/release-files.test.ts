@@ -23,6 +23,7 @@ longFile('operations');
 
 const version = polluxVersion();
 const PACKAGE = `pollux-${version}.tgz`;
+const CLIENT = `pollux-client-${version}.tgz`;
 const CHART = `pollux-chart-${version}.tgz`;
 /** Each jar, with an entry without which the jar would do nothing. */
 const JARS = {
@@ -39,10 +40,10 @@ after(() => rmSync(directory, { recursive: true, force: true }));
 async function installAsPrinted(folder: string, page: string): Promise<void> {
   const [commands] =
     /^ {4}npm init.*\n(?: {4}.*\n)*/m.exec(readText(page)) ?? assert.fail(`${page} installs nothing`);
-  for (const file of [PACKAGE, `pollux-rocketmq-broker-${version}.jar`])
+  for (const file of [PACKAGE, CLIENT, `pollux-rocketmq-broker-${version}.jar`])
     cpSync(join(release, file), join(folder, file));
   const printed = await run(folder, 'bash', '-ec', `${commands}command -v pollux`);
-  assert.ok(printed.endsWith(`${folder}/node_modules/.bin/pollux\n`), printed);
+  assert.ok(printed.trimEnd().split('\n').at(-1)?.startsWith(`${folder}/`), printed);
 }
 
 it('the script refuses an unknown option, a directory with files, another version and uncommitted changes', async () => {
@@ -81,6 +82,7 @@ describe('the files of a release', () => {
   it('are complete, and each has its checksum', async () => {
     const expected = [
       PACKAGE,
+      CLIENT,
       CHART,
       `pollux-rocketmq-parent-${version}.pom`,
       ...Object.keys(JARS).flatMap((name) => [`${name}-${version}.jar`, `${name}-${version}.pom`]),

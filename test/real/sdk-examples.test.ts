@@ -5,10 +5,14 @@
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
+import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { after, before, describe, it, type TestContext } from 'node:test';
 import ts from 'typescript';
 import { Producer } from '../../src/sdk/producer.ts';
 import { examples } from '../sdk/examples.ts';
+import { placeClient } from '../support/client-package.ts';
 import { ANSWER_TIMEOUT_MS, eventually } from '../support/eventually.ts';
 import { type Ground, prepareGround, taken } from '../support/ground.ts';
 import { repositoryRoot } from '../support/repository.ts';
@@ -17,16 +21,21 @@ const ORDER = { body: JSON.stringify({ customer: 'c-7', cents: 1200 }) };
 /** What a busy machine alone can make a client print. */
 const SLOWNESS = /^pollux: (?:noLeader|notLeader|timedOut|brokerUnreachable): .*\n/gm;
 
+/** It has both packages: the manual's examples import `pollux-client`, and those of the comments import `pollux`. */
+const project = mkdtempSync(join(tmpdir(), 'pollux-examples-'));
 let ground: Ground;
 let feeder: Producer;
 
 before(async () => {
+  await placeClient(project);
+  symlinkSync(repositoryRoot, join(project, 'node_modules/pollux'));
   ground = await prepareGround({ layout: [{ group: 'orders-a', sites: ['idc-a', 'idc-b'] }] });
   feeder = new Producer({ nodes: ground.tier.urls, idc: 'idc-a' });
 });
 after(async () => {
   await feeder.close();
   await ground.close();
+  rmSync(project, { recursive: true, force: true });
 });
 
 /** Gives the example this tier, a patient time limit, and topics and a consumer group that no other example has. */
@@ -49,7 +58,7 @@ async function settleIn(code: string, nth: number): Promise<string> {
 async function run(t: TestContext, code: string, nth: number): Promise<void> {
   const compilerOptions = { target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.ES2022 };
   const { outputText } = ts.transpileModule(code, { compilerOptions });
-  const child = spawn(process.execPath, ['--input-type=module', '-e', outputText], { cwd: repositoryRoot });
+  const child = spawn(process.execPath, ['--input-type=module', '-e', outputText], { cwd: project });
   t.after(() => child.kill('SIGKILL'));
   const closed = once(child, 'close');
   const printed = { stdout: '', stderr: '' };

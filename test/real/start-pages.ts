@@ -101,7 +101,7 @@ async function follow(
   const shell = host.spawn(['unshare', '--pid', '--kill-child', '--mount-proc', 'bash', 'page.sh'], {
     cwd: folder,
     env: {
-      PATH: `${folder}/node_modules/.bin:${process.env['PATH']}`,
+      PATH: `${folder}/node_modules/.bin:${folder}/tools/bin:${process.env['PATH']}`,
       NO_COLOR: '1',
       ROCKETMQ_HOME: home,
       JAVA_TOOL_OPTIONS,

@@ -1,4 +1,4 @@
-/** Where the Kafka library comes from. In `pollux-client`, `deploy/client/substitutes` replaces this file. */
+/** Where the Kafka library comes from. In `pollux-client`, `deploy/client/library-source.ts` replaces this file. */
 export const KAFKA_PACKAGE = '@platformatic/kafka';
 
 export const IS_KAFKA_BUILT_IN: boolean = false;
