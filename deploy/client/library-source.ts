@@ -3,6 +3,4 @@ import type * as replaced from '../../src/brokers/kafka/client/library-source.ts
 
 export const KAFKA_PACKAGE: typeof replaced.KAFKA_PACKAGE = '@platformatic/kafka';
 
-export const IS_KAFKA_BUILT_IN: typeof replaced.IS_KAFKA_BUILT_IN = true;
-
 export const importKafka: typeof replaced.importKafka = () => import('@platformatic/kafka');

@@ -15,7 +15,7 @@ type Client = Producer | SimpleConsumer;
 
 const ignore = (): void => undefined;
 
-export const ROCKETMQ_PACKAGE = 'rocketmq-client-nodejs';
+const ROCKETMQ_PACKAGE = 'rocketmq-client-nodejs';
 
 export async function loadRocketmq(): Promise<Result<RocketmqLibrary>> {
   try {
