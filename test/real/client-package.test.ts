@@ -1,6 +1,6 @@
 /**
  * The package `pollux-client`, installed from its tarball into the projects that application teams have. Each project sends a
- * message through a real tier, and receives it.
+ * message through a real tier, and receives it. `interop/topics/projects.ts` continues this on Kafka and RocketMQ.
  */
 import assert from 'node:assert/strict';
 import { spawn } from 'node:child_process';

@@ -23,6 +23,7 @@ import {
   subjectOf,
   tryBlindness,
 } from './port.ts';
+import { bundlesSendAndReceive, tracesTravel } from './projects.ts';
 import { behindProxies } from './proxies.ts';
 import { compareSpeeds } from './speeds.ts';
 import { tryTable } from './table.ts';
@@ -93,6 +94,12 @@ describe('one tier with every kind of broker', NEEDS_JAVA, () => {
   test('console: pauses, rewinds and dead letters', long('topics'), checksOf(inTheConsole));
   test('proxies: commands on topics that are read by POP', long('topics'), checksOf(behindProxies));
   test("tags: they pass between our clients and Java's", long('topics'), checksOf(tagsPass));
+  test('bundles: an application in one file sends and receives', async () => {
+    await bundlesSendAndReceive(await ground.get());
+  });
+  test('traces: one trace runs through a message on Kafka and on RocketMQ', long('topics'), async () => {
+    await tracesTravel(await ground.get());
+  });
   test('image: a gateway from the container image sends and receives', long('topics'), async (t) => {
     await sendsFromImage(t, await ground.get());
   });
