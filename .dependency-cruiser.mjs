@@ -13,6 +13,7 @@ const edge = core(
   'access',
   'alerts',
   'streams',
+  'broker-config',
   'state',
   'detection',
   'routing',
@@ -32,7 +33,7 @@ const mayImport = {
   'src/core/raft': core('primitives'),
   'src/core/streams': core('primitives'),
   'src/core/broker-config': core('primitives'),
-  'src/core/state': [...core('primitives', 'access', 'streams'), ...npm('zod')],
+  'src/core/state': [...core('primitives', 'access', 'streams', 'broker-config'), ...npm('zod')],
   'src/core/detection': [...core('primitives', 'state'), ...npm('zod')],
   'src/core/routing': core('primitives', 'streams', 'state'),
   'src/core/applications': [
@@ -40,7 +41,7 @@ const mayImport = {
     ...npm('zod'),
   ],
   'src/core/topics': [
-    ...core('primitives', 'access', 'alerts', 'streams', 'state', 'routing', 'leader'),
+    ...core('primitives', 'access', 'alerts', 'streams', 'broker-config', 'state', 'routing', 'leader'),
     ...npm('zod'),
   ],
   'src/core/promotion': [...core('primitives', 'state', 'detection'), ...npm('zod')],
@@ -50,7 +51,7 @@ const mayImport = {
     ...npm('zod'),
   ],
   'src/core/failover/redis': core('primitives', 'alerts', 'state', 'detection', 'promotion', 'leader'),
-  'src/core/failover/rocketmq': core('primitives', 'alerts', 'state', 'detection', 'leader'),
+  'src/core/failover/rocketmq': core('primitives', 'alerts', 'broker-config', 'state', 'detection', 'leader'),
   'src/core/what-if': core(
     'primitives',
     'state',
@@ -192,7 +193,8 @@ const mayImport = {
  * The folders of `core` that build answers infer their types from the contract. The others may not: the contract imports
  * them, or their types are stored, and a stored form must be free to differ from the HTTP interface.
  */
-const withoutContract = /^src\/core\/(primitives|access|alerts|streams|raft|state|detection|promotion)$/;
+const withoutContract =
+  /^src\/core\/(primitives|access|alerts|streams|broker-config|raft|state|detection|promotion)$/;
 for (const [folder, allowed] of Object.entries(mayImport)) {
   if (folder.startsWith('src/core/') && !withoutContract.test(folder)) allowed.push('^src/contract/');
 }

@@ -35,6 +35,24 @@ after \`true\` makes the broker ignore that value. It prints the cost of each wr
 
 A broker's IDC is not in its file. Start the broker with \`-Drocketmq.zone=IDC\`, or give the nodes \`addressRanges\`.
 
+## Running brokers
+\`pollux doctor\` has the leader read every broker, the slaves too. Its check \`broker settings\` names:
+
+- each wrong value of a broker that pollux fails over, with its cost;
+- the settings in which the brokers of one set differ, apart from addresses, paths and numbers of threads;
+- each ACL user that a broker lacks, has disabled, or has with another password or with fewer rights than another broker of its set;
+- the brokers that it could not read within 7 s, or whose users the nodes' account may not list.
+
+Brokers do not copy users from each other, so a new master refuses a user that was created only at the old one. The plans of
+drills, evacuations, returns and \`pollux broker-set elect\` warn of that too. Passwords are compared by their digests, and are neither
+kept nor shown. Users of ACL 1.0 are not compared. Rights are compared as they are written, so \`Topic:*\` does not cover \`Topic:orders\`.
+
+\`doctor\` counts the addresses in \`namesrvAddr\` and \`controllerAddr\`, because a broker may know the nodes under other names. It sees the values that a
+broker reports. After \`mqadmin updateBrokerConfig\`, a broker reports the new value at once, but the plug-in and several periods need a restart.
+
+If you lower \`minInSyncReplicas\` on a broker to end an outage, the broker keeps that value over restarts. The warning
+\`minInSyncLowered\` lasts until the broker has the value of the others again.
+
 ## Advised settings
 A *problem* can lose messages, stop writes or keep the broker from starting. The other wrong values cost time in a failure.
 Periods are in milliseconds.

@@ -3,6 +3,7 @@
  * implement it.
  */
 
+import type { BrokerConfig } from '../core/broker-config/running-brokers.ts';
 import type { Result } from '../core/primitives/refusal.ts';
 import type { Command } from '../core/state/command.ts';
 import type { ChangeView, Holder, TopicPlace } from '../core/state/topic-view.ts';
@@ -242,6 +243,8 @@ export type TopicBroker = Searcher & {
    * this.
    */
   brokerDetails?(holder: Holder, brokers: BrokerDetails['brokers']): Promise<BrokerDetails>;
+  /** Reads the settings and the users of one such broker. */
+  brokerConfig?(holder: Holder, address: string): Promise<Result<BrokerConfig>>;
   /** Closes the connections that the request has opened. */
   close(): void;
 };

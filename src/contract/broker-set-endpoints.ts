@@ -12,13 +12,14 @@ import {
   brokerSetDetailSchema,
   brokerSetListAnswerSchema,
   electAnswerSchema,
+  electPlanSchema,
   electRequestSchema,
   topicNearListAnswerSchema,
   topicNearRequestSchema,
 } from './broker-sets.ts';
 import { bare, type EndpointEntry, none, read, write } from './endpoint-shapes.ts';
 import { pageQuerySchema } from './pages.ts';
-import { brokerNameSchema, committedSchema, nameSchema } from './scalars.ts';
+import { brokerNameSchema, committedSchema, countText, nameSchema } from './scalars.ts';
 
 const ofBrokerSet = { parameters: z.strictObject({ brokerSet: brokerNameSchema }), query: none } as const;
 
@@ -57,6 +58,14 @@ export const brokerSetEndpoints = {
       'Make a broker the master of its broker set. The answer is sent once the broker has been elected',
     body: electRequestSchema,
     answer: electAnswerSchema,
+  },
+  brokerSetElectPlan: {
+    ...read('read'),
+    ...ofBrokerSet,
+    query: z.strictObject({ to: countText(1, 999_999_999) }),
+    path: '/v1/broker-sets/:brokerSet/elect-plan',
+    summary: "Show what the election of the broker `to` would mean for the set's clients",
+    answer: electPlanSchema,
   },
   brokerSetHistory: {
     ...read('read'),

@@ -49,6 +49,15 @@ export const electAnswerSchema = z.object({
   masterEpoch: countSchema,
 });
 
+export const electPlanSchema = z.object({
+  /** The id of the present master. Null if the set has none. */
+  from: countSchema.nullable(),
+  to: countSchema,
+  /** Whether the broker is in the sync state set. The election of another broker needs `unsafe`. */
+  isInSync: z.boolean(),
+  warnings: z.array(z.string()),
+});
+
 /** The state that pollux keeps for a broker set in its role as RocketMQ Controller. */
 const controlledSchema = z.object({
   masterEpoch: countSchema,

@@ -40,6 +40,16 @@ export const checkEndpoints = {
         .object({ problems: z.array(z.string()), unread: countSchema, examples: z.array(z.string()) })
         .nullish(),
       /**
+       * The number of RocketMQ's brokers, and what is wrong with their settings and ACL users or could not be read. Only the leader
+       * of a tier with such brokers has this field.
+       */
+      brokerSettings: z
+        .object({
+          brokers: countSchema,
+          findings: z.array(z.object({ level: z.enum(['problem', 'advice']), text: z.string() })),
+        })
+        .optional(),
+      /**
        * RocketMQ's brokers, by whether their hook for rate limits asks the leader for shares. Absent without such brokers, and null if
        * the leader cannot tell. `isNeeded`: a broker without the hook has a topic with a limit.
        */

@@ -2,9 +2,15 @@
  * Answers requests for the details of topics, consumer groups and brokers. Callers that ask for the same details share
  * one request to the brokers.
  */
-import pLimit from 'p-limit';
+import pLimit, { type LimitFunction } from 'p-limit';
 import { placeKey } from '../brokers/host.ts';
 import type { SampleOrder, TopicBroker } from '../brokers/port.ts';
+import {
+  type BrokerConfig,
+  judgeMoves,
+  judgeSets,
+  type ReadSet,
+} from '../core/broker-config/running-brokers.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import type { Holder } from '../core/state/topic-view.ts';
 import {
@@ -14,6 +20,7 @@ import {
   type DetailViews,
   joinConsumerDetails,
   joinTopicDetails,
+  type SetToRead,
   type TopicDetails,
 } from '../core/topics/details.ts';
 import { sampleJobOf } from '../core/topics/samples.ts';
@@ -24,6 +31,8 @@ type DetailPorts = Pick<FeaturePorts, 'withBrokers'> & {
   readonly results: Pick<FeaturePorts['results'], 'lastFinding'>;
 };
 
+type ReadingLimits = Readonly<Record<'readings' | 'readingsAtOnce', number>>;
+
 /**
  * Caches each result for a short time. Failures are cached too, so that a broker in trouble is not asked more often
  * than a healthy one.
@@ -31,10 +40,13 @@ type DetailPorts = Pick<FeaturePorts, 'withBrokers'> & {
 class SharedReadings<Value> {
   readonly #ports: DetailPorts;
   readonly #readings = new Map<string, Promise<Result<Value>>>();
-  readonly #limit = pLimit(DETAIL_LIMITS.readingsAtOnce);
+  readonly #limits: ReadingLimits;
+  readonly #limit: LimitFunction;
 
-  constructor(ports: DetailPorts) {
+  constructor(ports: DetailPorts, limits: ReadingLimits = DETAIL_LIMITS) {
     this.#ports = ports;
+    this.#limits = limits;
+    this.#limit = pLimit(limits.readingsAtOnce);
   }
 
   async read(
@@ -44,7 +56,7 @@ class SharedReadings<Value> {
   ): Promise<Result<Value>> {
     let reading = this.#readings.get(key);
     if (reading === undefined) {
-      if (this.#readings.size >= DETAIL_LIMITS.readings)
+      if (this.#readings.size >= this.#limits.readings)
         return refused('overloaded', 'This node has too many requests for details. Try again shortly.');
       reading = this.#limit(() => this.#ports.withBrokers((brokerOf) => ask(brokerOf(kind)))).finally(() => {
         setTimeout(() => this.#readings.delete(key), DETAIL_LIMITS.keptMs).unref();
@@ -57,10 +69,30 @@ class SharedReadings<Value> {
   }
 }
 
+const refuseSettings = ({ group }: Holder): Result<never> =>
+  refused('invalidRequest', `pollux does not read the settings of the brokers of ${group}.`);
+
+async function readSet(
+  readings: SharedReadings<BrokerConfig>,
+  { holder, brokers }: SetToRead,
+): Promise<ReadSet> {
+  const read = brokers.map(async (one) => ({
+    ...one,
+    config: await readings.read(
+      `${holder.cluster} ${one.address}`,
+      holder,
+      async (broker) => broker.brokerConfig?.(holder, one.address) ?? refuseSettings(holder),
+    ),
+  }));
+  return { name: holder.group, brokers: await Promise.all(read) };
+}
+
 export function detailViews(ports: DetailPorts): DetailViews {
   const ofTopics = new SharedReadings<TopicDetails>(ports);
   const ofConsumers = new SharedReadings<ConsumerDetails>(ports);
   const ofBrokers = new SharedReadings<BrokerDetails>(ports);
+  const ofConfigs = new SharedReadings<BrokerConfig>(ports, DETAIL_LIMITS.configs);
+  const readSets = (sets: readonly SetToRead[]) => Promise.all(sets.map((set) => readSet(ofConfigs, set)));
   const earlier: SampleOrder['earlier'] = (holder) => ports.results.lastFinding(sampleJobOf(holder));
   return {
     async topicDetails({ places }) {
@@ -80,8 +112,10 @@ export function detailViews(ports: DetailPorts): DetailViews {
     brokerDetails: ({ holder, brokers }) =>
       ofBrokers.read(JSON.stringify(brokers), holder, async (broker) =>
         broker.brokerDetails === undefined
-          ? refused('invalidRequest', `pollux does not read the settings of the brokers of ${holder.group}.`)
+          ? refuseSettings(holder)
           : accepted(await broker.brokerDetails(holder, brokers)),
       ),
+    judgeBrokerSets: async ({ sets }) => judgeSets(await readSets(sets)),
+    judgeSetMoves: async ({ sets }) => judgeMoves(await readSets(sets)),
   };
 }

@@ -9,6 +9,7 @@ import type { BrokerHost } from '../host.ts';
 import type { TopicBroker } from '../port.ts';
 import type { SearchPace } from '../search-pace.ts';
 import { brokerDetails } from './details/brokers.ts';
+import { readBrokerConfig } from './details/config.ts';
 import { consumerDetails } from './details/consumers.ts';
 import { topicDetails } from './details/producers.ts';
 import { atSet } from './messages/at-set.ts';
@@ -85,5 +86,6 @@ export const openRocketmq = (host: BrokerHost, pace: SearchPace, keeper: SetKeep
   consumerDetails: (place, consumerGroup, earlier) =>
     atSet(host, place, (at) => consumerDetails(host, at, consumerGroup, earlier)),
   brokerDetails: ({ cluster }, brokers) => brokerDetails(connectorOf(host.brokers, cluster), brokers),
+  brokerConfig: ({ cluster }, address) => connectorOf(host.brokers, cluster)(address, readBrokerConfig),
   close: () => undefined,
 });

@@ -6,9 +6,7 @@ import type { BrokerSetDetail, BrokerSetSummary } from '../../contract/broker-se
 import { BROKER_SET_POLICIES, ON_SHORTAGE } from '../../contract/choices.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
-import { LIMITS } from '../../core/primitives/limits.ts';
 import { brokerFactText, brokerTables } from '../../reports/details.ts';
-import { AdminClient } from '../../sdk/admin-client.ts';
 import { orFail } from '../ask.ts';
 import { withDetails } from '../details.ts';
 import { listBrokerSets } from '../lists.ts';
@@ -18,33 +16,7 @@ import { type Subcommand, subcommands } from '../register.ts';
 import { facts, type Paint, section, table } from '../terminal.ts';
 import { alertSection, protectionSection, timeText } from '../words.ts';
 import { brokerSetConfig } from './broker-set-config.ts';
-
-/** `pollux broker-set elect`: like `mqadmin electMaster`, but needs a token and records who asked. */
-const brokerSetElect: Subcommand = (register) =>
-  register(
-    new Command('elect')
-      .description('make a broker the master of its RocketMQ broker set')
-      .argument('<name>')
-      .requiredOption(
-        '--to <id>',
-        'the id of the broker to elect, which must be in the sync state set unless --unsafe is given',
-        readCount(1),
-      )
-      .option('--unsafe', 'accept the loss of messages that only members of the sync state set hold'),
-    async ({ connection, interruption, progress }, { positionals: [brokerSet], options }) => {
-      const body = { unsafe: false, ...options };
-      const client = new AdminClient({ ...connection, timeoutMs: connection.timeoutMs + LIMITS.slaveCopyMs });
-      const answer = orFail(
-        await progress.during(
-          `electing broker ${body.to} of ${brokerSet}, once it has copied topics, groups and offsets`,
-          interruption.during(() => client.call('brokerSetElect', { parameters: { brokerSet }, body })),
-        ),
-      );
-      const { changed, master, masterEpoch } = answer;
-      const verb = changed ? 'is' : 'was already';
-      return done(answer, `broker ${master} ${verb} the master of ${brokerSet}, epoch ${masterEpoch}`);
-    },
-  );
+import { brokerSetElect } from './broker-set-elect.ts';
 
 const masterText = (paint: Paint, { from, to }: BrokerSetRecordAnswer): string =>
   `${from ?? 'none'} -> ${to ?? paint.bad('nobody')}`;

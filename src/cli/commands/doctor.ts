@@ -58,6 +58,7 @@ const ALERTS_OF: Readonly<Record<string, readonly string[]>> = {
     'brokerAcknowledgesEarly',
     'brokerCountsCopies',
     'brokerDropsSlaves',
+    'minInSyncLowered',
     'knownFault',
   ],
 };
@@ -143,6 +144,20 @@ function unreadCertificates(nodes: readonly NodeChecks[]): Finding[] {
   return unread === 0
     ? []
     : [advice(`Not checked on ${named}, with which the leader has completed no recent TLS handshake.`)];
+}
+
+/** What the leader has read from RocketMQ's brokers. A node that reports on their hooks knows that there are some. */
+function brokerSettingsOf(nodes: readonly NodeChecks[]): Omit<Check, 'name'> {
+  const passed = 'none was found that breaks a promise';
+  const [read] = nodes.flatMap(({ brokerSettings }) => brokerSettings ?? []);
+  if (read !== undefined)
+    return {
+      passed: `${passed}, and no wrong value or difference on ${counted(read.brokers, 'RocketMQ broker')}`,
+      findings: read.findings,
+    };
+  const unread = "Not checked on RocketMQ's brokers, because the leader is missing or runs an older release.";
+  const hasBrokers = nodes.some(({ rateLimitHooks }) => rateLimitHooks !== undefined);
+  return { passed, findings: hasBrokers ? [advice(unread)] : [] };
 }
 
 /** One finding for each gap, with the nodes that have it. */
@@ -245,6 +260,7 @@ function checksOf(
   const noBackups = nodes.some(({ machine }) => machine?.writesBackups)
     ? []
     : [advice("No node writes backups. Set 'backups' in the configuration.")];
+  const settings = brokerSettingsOf(nodes);
   return [
     check('nodes', `${asked} up, and no site holds the majority`, [...missing, ...layoutFindings(status)]),
     check('configuration', 'the nodes agree'),
@@ -256,7 +272,7 @@ function checksOf(
       brokers === 0 ? 'the nodes connect to none' : `each of ${asked} reaches all ${brokers}`,
       nodes.flatMap(reachFindings),
     ),
-    check('broker settings', 'none was found that breaks a promise'),
+    check('broker settings', settings.passed, settings.findings),
     ...hookChecks(nodes),
     check('loss of an IDC', 'every group recovers by itself, without loss', ofIdcs),
     check(

@@ -288,6 +288,14 @@ export const ALERTS = {
       'Set `allAckInSyncStateSet=true` on the brokers that the alert names. From RocketMQ 5.4.0 on, install the plug-in too.',
     page: 'guides/rocketmq-without-plug-in.md#what-such-a-set-can-lose',
   },
+  minInSyncLowered: {
+    severity: 'warning',
+    subjects: ['brokerSet'],
+    meaning: 'A broker has a lower minInSyncReplicas than others of its set, as after an emergency',
+    remedy:
+      'Once enough brokers are in sync, restore the value with the command in the alert. If you want the lower value, give it to all brokers of the set.',
+    page: 'reference/rocketmq-settings.md#running-brokers',
+  },
   duplicateName: {
     severity: 'warning',
     subjects: ['brokerSet'],

@@ -23,6 +23,9 @@ function isRight(advice: Advice, value: string, setUp: SetUp): boolean {
   return value === String(advice.value) || (advice.also?.holds(value, setUp) ?? false);
 }
 
+export const isRightValue = (setUp: SetUp, name: string, value: string): boolean =>
+  adviceFor(setUp).every((advice) => advice.name !== name || isRight(advice, value, setUp));
+
 function costOf({ cost, value: advised }: Advice, value: string): string {
   if (typeof cost === 'string') return cost;
   return Number(value) < Number(advised) ? cost.lower : cost.higher;

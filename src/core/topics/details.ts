@@ -3,6 +3,7 @@
  * `contract/details.ts` describes the fields.
  */
 import type { BrokerDetails, ConsumerDetails, TopicDetails } from '../../contract/details.ts';
+import type { BrokerToRead, ConfigFinding } from '../broker-config/running-brokers.ts';
 import { byText, sortedBy } from '../primitives/lists.ts';
 import type { Result } from '../primitives/refusal.ts';
 import type { Holder, TopicPlace } from '../state/topic-view.ts';
@@ -28,6 +29,8 @@ export const DETAIL_LIMITS = {
    * the console's timeout of 10 s.
    */
   answerWithinMs: 7_000,
+  /** The two limits on readings for the settings and users of single brokers, which `pollux doctor` reads from all brokers. */
+  configs: { readings: 4_096, readingsAtOnce: 32 },
   producers: 100,
   transactions: 200,
   /**
@@ -42,6 +45,9 @@ export const WITHHELD = '(withheld)';
 
 type OfTopic = { readonly places: readonly TopicPlace[] };
 
+/** The master comes first in `brokers`. */
+export type SetToRead = { readonly holder: Holder; readonly brokers: readonly BrokerToRead[] };
+
 export type DetailViews = {
   topicDetails(query: OfTopic): Promise<Result<TopicDetails>>;
   consumerDetails(query: OfTopic & { readonly consumerGroup: string }): Promise<Result<ConsumerDetails>>;
@@ -49,6 +55,9 @@ export type DetailViews = {
     readonly holder: Holder;
     readonly brokers: BrokerDetails['brokers'];
   }): Promise<Result<BrokerDetails>>;
+  judgeBrokerSets(query: { readonly sets: readonly SetToRead[] }): Promise<ConfigFinding[]>;
+  /** Each of `sets` has two brokers: the present master, and its successor. */
+  judgeSetMoves(query: { readonly sets: readonly SetToRead[] }): Promise<string[]>;
 };
 
 export const NO_TOPIC_DETAILS: TopicDetails = {

@@ -25,7 +25,9 @@ import type { MetadataState } from '../../core/state/state.ts';
 import { inSlices, mapInSteps } from '../../platform/turns.ts';
 import { propose, serve, serveBody, unexpectedReply, withFieldNamed } from '../endpoint.ts';
 import { alertAnswer } from './alerts.ts';
+import { lockoutWarnings } from './broker-configs.ts';
 import { brokerSetProtection } from './broker-set-protection.ts';
+import { brokerSetWarnings } from './plan-warnings.ts';
 
 /** A broker whose log has no epoch yet reports -1. Answers say 0 instead, because clients refuse a negative epoch. */
 const shownEpoch = (reported: number): number => Math.max(0, reported);
@@ -344,6 +346,22 @@ export const brokerSetElect = serveBody(
       master: master.id,
       masterEpoch: elected.masterEpoch,
     });
+  },
+);
+
+export const brokerSetElectPlan = serve(
+  ENDPOINTS.brokerSetElectPlan,
+  async ({ parameters, query, ports }) => {
+    const state = ports.nodeApi.state();
+    const found = requireControlled(state, parameters.brokerSet);
+    if (!found.ok) return found;
+    const set = found.value;
+    const to = set.brokers.get(query.to);
+    if (to === undefined)
+      return refused('invalidReplicas', `Broker set ${set.name} has no broker ${query.to}.`);
+    const moves = to.id === set.master ? [] : [{ set, to }];
+    const warnings = [...(await lockoutWarnings(ports, moves)), ...brokerSetWarnings(state, moves)];
+    return accepted({ from: set.master, to: to.id, isInSync: set.syncStateSet.includes(to.id), warnings });
   },
 );
 

@@ -8,6 +8,7 @@ import type { BrokerGroup } from '../../core/state/state.ts';
 import { TOPICS_LEVEL } from '../../core/state/state-parts.ts';
 import { inSlices, mapInSteps } from '../../platform/turns.ts';
 import { serve } from '../endpoint.ts';
+import { checkBrokerConfigs } from './broker-configs.ts';
 
 const EXAMPLES = 5;
 /** A broker's hook asks every 1.5 s, and waits 3 s for a node that is down. */
@@ -56,31 +57,33 @@ async function rateLimitHooks(nodeApi: NodeApi): Promise<AnswerOf<'checks'>['rat
   };
 }
 
-export const checks = serve(
-  ENDPOINTS.checks,
-  async ({ ports: { nodeApi, machine, nodeAlerts, securityGaps, governance } }) => {
-    const { groups, brokerSets, registrations } = nodeApi.state();
-    const ofGroups = [...groups.values()];
-    const ofSets = [...brokerSets.values()];
-    const all = [
-      ...(await inSlices(mapInSteps(ofGroups, (group) => serversOf(nodeApi, group)))),
-      ...(await inSlices(mapInSteps(ofSets, (set) => brokersOf(nodeApi, set)))),
-    ].flat();
-    const unreached = all.filter(({ isReached }) => !isReached);
-    return accepted({
-      node: nodeApi.status().node,
-      machine: (await machine?.()) ?? null,
-      brokers: all.length,
-      unreached: unreached.length,
-      examples: unreached.slice(0, EXAMPLES).map(({ text }) => text),
-      ...(registrations.size > 0 && { rateLimitHooks: await rateLimitHooks(nodeApi) }),
-      securityGaps: securityGaps?.() ?? [],
-      ...(nodeApi.status().role === 'leader' && {
-        serverCertificates: await governance.serverCertificates(),
-      }),
-      expiringCertificates: nodeAlerts().flatMap(({ name, message, subject }) =>
-        name === 'certificateExpires' && subject.node === nodeApi.status().node ? message : [],
-      ),
-    });
-  },
-);
+export const checks = serve(ENDPOINTS.checks, async ({ ports }) => {
+  const { nodeApi, machine, nodeAlerts, securityGaps, governance } = ports;
+  const { groups, brokerSets, registrations } = nodeApi.state();
+  const ofGroups = [...groups.values()];
+  const ofSets = [...brokerSets.values()];
+  const all = [
+    ...(await inSlices(mapInSteps(ofGroups, (group) => serversOf(nodeApi, group)))),
+    ...(await inSlices(mapInSteps(ofSets, (set) => brokersOf(nodeApi, set)))),
+  ].flat();
+  const unreached = all.filter(({ isReached }) => !isReached);
+  const isLeader = nodeApi.status().role === 'leader';
+  const [serverCertificates, brokerSettings] = await Promise.all([
+    isLeader ? governance.serverCertificates() : undefined,
+    isLeader && registrations.size > 0 ? checkBrokerConfigs(ports) : undefined,
+  ]);
+  return accepted({
+    node: nodeApi.status().node,
+    machine: (await machine?.()) ?? null,
+    brokers: all.length,
+    unreached: unreached.length,
+    examples: unreached.slice(0, EXAMPLES).map(({ text }) => text),
+    ...(registrations.size > 0 && { rateLimitHooks: await rateLimitHooks(nodeApi) }),
+    securityGaps: securityGaps?.() ?? [],
+    ...(serverCertificates !== undefined && { serverCertificates }),
+    ...(brokerSettings !== undefined && { brokerSettings }),
+    expiringCertificates: nodeAlerts().flatMap(({ name, message, subject }) =>
+      name === 'certificateExpires' && subject.node === nodeApi.status().node ? message : [],
+    ),
+  });
+});

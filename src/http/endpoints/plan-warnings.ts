@@ -11,7 +11,7 @@ import type { MetadataState } from '../../core/state/state.ts';
 /** The maximum number of groups that one warning names. */
 const NAMES_SHOWN = 3;
 
-export function warningOf(rows: readonly DrillPlanRow[], what: string): string[] {
+export function warningOf(rows: readonly Pick<DrillPlanRow, 'group'>[], what: string): string[] {
   const names = rows.slice(0, NAMES_SHOWN).map(({ group }) => group);
   const more = rows.length > names.length ? ` and ${counted(rows.length - names.length, 'other')}` : '';
   return rows.length === 0 ? [] : [`${what}: ${names.join(', ')}${more}.`];
@@ -26,16 +26,19 @@ export function switchOffWarnings(rows: readonly DrillPlanRow[]): string[] {
   );
 }
 
-/**
- * Warns of the effects that moving the masters of the plan's RocketMQ broker sets has on producers and
- * brokers.
- */
-export function brokerSetWarnings(state: MetadataState, rows: readonly DrillPlanRow[]): string[] {
-  const setsWhere = (isConcerned: (set: BrokerSet, successor?: Broker) => boolean): DrillPlanRow[] =>
-    rows.filter(({ group, isBrokerSet, move }) => {
-      const set = isBrokerSet ? movableSet(state, group) : null;
-      return set !== null && isConcerned(set, set.brokers.get(Number(move?.to.replica)));
-    });
+/** The move of a RocketMQ master. `to` is undefined if the set cannot be moved now. */
+export type SetMove = { readonly set: BrokerSet; readonly to: Broker | undefined };
+
+export const setMovesOf = (state: MetadataState, rows: readonly DrillPlanRow[]): SetMove[] =>
+  rows.flatMap(({ group, isBrokerSet, move }) => {
+    const set = isBrokerSet ? movableSet(state, group) : null;
+    return set === null ? [] : { set, to: set.brokers.get(Number(move?.to.replica)) };
+  });
+
+/** Warns of the effects that moving the masters of RocketMQ's broker sets has on producers and brokers. */
+export function brokerSetWarnings(state: MetadataState, moves: readonly SetMove[]): string[] {
+  const setsWhere = (isConcerned: (set: BrokerSet, successor?: Broker) => boolean) =>
+    moves.filter(({ set, to }) => isConcerned(set, to)).map(({ set }) => ({ group: set.key }));
   const all = setsWhere(() => true);
   const prevention = suspendsTransactionChecks(state)
     ? "pollux prevents that by raising the master's transactionTimeOut during the move, unless the transaction sets CHECK_IMMUNITY_TIME_IN_SECONDS or the broker refuses the change"

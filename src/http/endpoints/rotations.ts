@@ -31,7 +31,8 @@ import {
   serveBody,
   unexpectedReply,
 } from '../endpoint.ts';
-import { brokerSetWarnings, switchOffWarnings, warningOf } from './plan-warnings.ts';
+import { lockoutWarnings } from './broker-configs.ts';
+import { brokerSetWarnings, setMovesOf, switchOffWarnings, warningOf } from './plan-warnings.ts';
 import { reportOf, reportSummaryView, termsView } from './report-views.ts';
 import { termsOf } from './schedules.ts';
 
@@ -77,7 +78,7 @@ function warningsOf(state: MetadataState, { rows, findings }: Plan): string[] {
       'While an IDC is evacuated, these groups acknowledge writes with fewer copies than their policy asks for',
     ),
     ...switchOffWarnings(rows),
-    ...brokerSetWarnings(state, rows),
+    ...brokerSetWarnings(state, setMovesOf(state, rows)),
   ];
 }
 
@@ -123,6 +124,7 @@ async function planRotation(
   if (!reply.ok) return reply;
   if (reply.value.kind !== 'rotationPlan') return unexpectedReply('rotationPlan', reply.value);
   const plan = planView(nodeApi.state(), terms, reply.value);
+  plan.warnings.unshift(...(await lockoutWarnings(ports, setMovesOf(nodeApi.state(), reply.value.rows))));
   const interrupted = await inSlices(interruptedTopics(nodeApi.state()));
   const sets = new Set(
     reply.value.rows.flatMap(({ group, isBrokerSet }) => (isBrokerSet ? keyParts(group).group : [])),

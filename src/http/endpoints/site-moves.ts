@@ -35,7 +35,8 @@ import {
   unexpectedReply,
   withFieldNamed,
 } from '../endpoint.ts';
-import { brokerSetWarnings, switchOffWarnings } from './plan-warnings.ts';
+import { lockoutWarnings } from './broker-configs.ts';
+import { brokerSetWarnings, setMovesOf, switchOffWarnings } from './plan-warnings.ts';
 
 export function drillSummaryView(drill: Drill): DrillSummary;
 export function drillSummaryView(drill: Drill | null): DrillSummary | null;
@@ -123,9 +124,11 @@ async function planDrill(ports: HttpListenerPorts, request: Extract<ClientReques
   if (!reply.ok) return reply;
   if (reply.value.kind !== 'drillPlan') return unexpectedReply('drillPlan', reply.value);
   const plan = drillPlanView(reply.value, await inSlices(interruptedTopics(ports.nodeApi.state())));
+  const moves = setMovesOf(ports.nodeApi.state(), reply.value.rows);
   const warnings = [
+    ...(await lockoutWarnings(ports, moves)),
     ...(request.kind === 'evacuation' ? switchOffWarnings(reply.value.rows) : []),
-    ...brokerSetWarnings(ports.nodeApi.state(), reply.value.rows),
+    ...brokerSetWarnings(ports.nodeApi.state(), moves),
   ];
   return accepted(warnings.length === 0 ? plan : { ...plan, warnings });
 }

@@ -37,6 +37,8 @@ export type AdminRequest = {
   readonly timeoutMs?: number;
   /** A response code that says "there is none", and is read as an empty object. */
   readonly emptyCode?: number;
+  /** The broker sends no body in place of an empty list. Such an answer is read as null. */
+  readonly mayLackBody?: true;
 };
 
 /**
@@ -88,7 +90,8 @@ export class AdminConnection {
   async read<Value>(schema: BodySchema<Value>, request: AdminRequest): Promise<Result<Value>> {
     const body = await this.ask(request);
     if (!body.ok) return body;
-    const parsed = parseBody(schema, body.value);
+    const isNull = request.mayLackBody === true && body.value.length === 0;
+    const parsed = parseBody(schema, isNull ? Buffer.from('null') : body.value);
     return parsed.kind === 'damaged' ? this.#unknownForm(request) : accepted(parsed.value);
   }
 

@@ -279,6 +279,20 @@ test('pollux broker-set elect moves the master, or says why not', async () => {
   assert.deepEqual([refused.exit, refused.stdout], [1, '']);
 });
 
+test('the plan of an election shows its warnings, and fails for a broker that is not in sync', async () => {
+  const line = ['broker-set', 'elect', 'broker-a', '--to', '2', '--plan'];
+  const plan = { from: 1, to: 2, isInSync: true, warnings: ['Broker 2 lacks the ACL user shop.'] };
+  const said = await runAgainst(() => json(plan), line);
+  assert.match(
+    said.stdout,
+    /nothing was changed.*1 -> 2.*GOOD TO KNOW\n- Broker 2 lacks the ACL user shop\./s,
+  );
+  assert.deepEqual([said.exit, said.requests.map(({ method }) => method)], [0, ['GET']]);
+  const outside = () => json({ ...plan, isInSync: false });
+  assert.equal((await runAgainst(outside, line)).exit, 1);
+  assert.equal((await runAgainst(outside, [...line, '--unsafe'])).exit, 0);
+});
+
 test('pollux topic near sets, lists and takes away rules', async () => {
   const committed = () => json({ kind: 'committed', index: 7 });
   const set = await runAgainst(committed, ['topic', 'near', 'TopicA', 'prefer']);

@@ -212,6 +212,26 @@ describe('broker sets', () => {
       await refusal('unknownBrokerSet', `${path}/broker-b/elect`, { body: { to: 2 } });
     });
 
+    it('plans an election without asking the leader, and says that it could not compare the users', async () => {
+      const fake = node();
+      const { ask, refusal } = await openListener(fake);
+      const planFor = (to: number) =>
+        ask(ENDPOINTS.brokerSetElectPlan, `${path}/broker-a/elect-plan?to=${to}`);
+      const { warnings, ...move } = await planFor(2);
+      assert.deepEqual(move, { from: 1, to: 2, isInSync: true });
+      assert.match(
+        warnings.join('\n'),
+        /^The ACL users of the brokers were not compared.*refuses sends for some seconds/s,
+      );
+      assert.equal((await planFor(3)).isInSync, false);
+      assert.deepEqual((await planFor(1)).warnings, []);
+      await refusal('invalidReplicas', `${path}/broker-a/elect-plan?to=9`);
+      assert.deepEqual(
+        fake.submitted.filter(({ type }) => type === 'brokerSet'),
+        [],
+      );
+    });
+
     it('takes names that RocketMQ takes', async () => {
       const { refusal } = await openListener(node());
       const strange = await refusal('unknownBrokerSet', `${path}/${encodeURIComponent('IDC-A@a|b%c')}`);

@@ -40,6 +40,15 @@ function parseSettings(text: string): ReadonlyMap<string, string> {
   return new Map(lines.map(([, name = '', value = '']) => [name, value.trim()]));
 }
 
+/** Numbers of threads follow the host's processors, and older releases lower the ratio at each start as a slave. */
+const SELF_CHOSEN = /Thread(s|Nums?|PoolNums?|PoolSize)$|^accessMessageInMemoryMaxRatio$/;
+
+/** The settings that the brokers of a set usually share. `conceal` replaces each value that may be a secret. */
+export const sharedSettings = (text: string, conceal: (value: string) => string): [string, string][] =>
+  [...parseSettings(text)]
+    .filter(([name]) => !PER_BROKER.has(name) && !SELF_CHOSEN.test(name))
+    .map(([name, value]) => [name, isHarmless(name, value) ? value : conceal(value)]);
+
 /**
  * Compares the brokers' settings. `texts` has each broker's answer, or null if the broker did not answer. A missing
  * answer does not count as a difference.

@@ -2,11 +2,14 @@
 
 import { type AlertFinding, isNamed } from '../../alerts/board.ts';
 import { aboutBrokerSet } from '../../alerts/subject.ts';
+import { isRightValue } from '../../broker-config/judge.ts';
+import { shellWord } from '../../primitives/command-line.ts';
 import { brokersText } from '../../primitives/figure-text.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { hasNewMaster, isBeingMoved, masterBrokerOf } from '../../state/rocketmq/broker-set-queries.ts';
 import { type Broker, type BrokerSet, PLUG_IN_LEVEL } from '../../state/rocketmq/broker-set-state.ts';
 import { brokersAtRisk, predictWrites } from '../../state/rocketmq/predictions.ts';
+import { setUpOf } from '../../state/rocketmq/set-up.ts';
 import { stateOfIdc } from '../../state/site-moves/drill-queries.ts';
 import type { SetContext } from './set-context.ts';
 
@@ -81,12 +84,38 @@ function brokerCountsCopies({ context }: SetContext, set: BrokerSet): string | n
   );
 }
 
+/**
+ * An operator ends an outage by lowering `minInSyncReplicas` on one broker, which then keeps that value over restarts. The other
+ * brokers still have the former value, unless that was too high or the installation of the plug-in explains the difference.
+ */
+function minInSyncLowered({ context }: SetContext, set: BrokerSet): string | null {
+  const brokers = [...set.brokers.values()];
+  for (const { id, address, hasPlugIn, minInSyncReplicas: own } of brokers) {
+    if (own === undefined || address === '') continue;
+    const other = brokers.find(
+      (one) =>
+        one.address !== '' &&
+        one.hasPlugIn === hasPlugIn &&
+        (one.minInSyncReplicas ?? own) > own &&
+        isRightValue(setUpOf(context.state(), set, one), 'minInSyncReplicas', String(one.minInSyncReplicas)),
+    );
+    if (other === undefined) continue;
+    return (
+      `Broker ${id} of broker set ${set.name} has minInSyncReplicas=${own}, and broker ${other.id} has ${other.minInSyncReplicas}. ` +
+      `As the master, broker ${id} acknowledges messages with fewer copies. Once enough brokers are in sync, restore the value with ` +
+      `mqadmin updateBrokerConfig -b ${shellWord(address)} -k minInSyncReplicas -v ${other.minInSyncReplicas}`
+    );
+  }
+  return null;
+}
+
 /** Each rule returns its alert's message, or null while all is well. */
 const RULES = [
   { name: 'brokerDown', messageOf: brokerDown },
   { name: 'singleCopy', messageOf: singleCopy },
   { name: 'brokerDropsSlaves', messageOf: brokerDropsSlaves },
   { name: 'brokerCountsCopies', messageOf: brokerCountsCopies },
+  { name: 'minInSyncLowered', messageOf: minInSyncLowered },
 ] as const;
 const NAMES = RULES.map(({ name }) => name);
 

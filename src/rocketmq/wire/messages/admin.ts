@@ -3,6 +3,7 @@
  * noted.
  */
 import { z } from 'zod';
+import { releaseOfOrdinal } from '../../../core/primitives/rocketmq-release.ts';
 import { listOf, offset, tableOf } from '../parse.ts';
 
 /** Offsets of queues count messages, and stay far below 2^53. */
@@ -149,9 +150,6 @@ export const runningInfoSchema = z.object({
   statusTable: z.record(z.string(), z.object({ consumeRT: z.number().default(0) })).catch({}),
 });
 
-/** RocketMQ numbers its releases. From 4.0.0 on, each digit of a version is one decimal digit of half that ordinal. */
-const ORDINAL_OF_4_0_0 = 213;
-
 /**
  * A client's language and version, for display. Clients in languages other than Java report the ordinal of the protocol
  * that they speak, which says nothing of their own version.
@@ -164,6 +162,6 @@ export function clientVersionText({
   readonly version: number;
 }): string {
   if (language !== 'JAVA') return language;
-  const digits = 400 + Math.floor((version - ORDINAL_OF_4_0_0) / 2);
-  return digits < 400 || digits > 999 ? 'Java' : `Java ${[...String(digits)].join('.')}`;
+  const release = releaseOfOrdinal(version);
+  return release === null ? 'Java' : `Java ${release}`;
 }

@@ -106,3 +106,19 @@ test('a slave that counts acknowledgements is a warning, even if it counts all b
   assert.match(world.alertOf('brokerCountsCopies') ?? '', /on broker 3, .*skip/);
   assert.deepEqual(pagesOf(world), ['brokerCountsCopies']);
 });
+
+test('a minimum that was lowered on one broker is a warning until it is restored', () => {
+  const world = recordedWorld([2, 2, 2]);
+  const warningWith = (brokerId: number, minInSyncReplicas: number): string => {
+    world.commit({ type: 'brokerSet.noteBroker', name: NAME, brokerId, minInSyncReplicas });
+    world.run(1_000);
+    return world.alertOf('minInSyncLowered') ?? '';
+  };
+  assert.match(warningWith(3, 1), /^Broker 3 .* broker 1 has 2\..* -k minInSyncReplicas -v 2$/);
+  assert.deepEqual(pagesOf(world), ['minInSyncLowered']);
+  assert.equal(warningWith(3, 2), '');
+  assert.equal(warningWith(1, 3), '', 'the others are right, and this value is too high');
+  notePlugIn(world, 3);
+  warningWith(1, 2);
+  assert.equal(warningWith(3, 1), '', 'the plug-in is being installed');
+});

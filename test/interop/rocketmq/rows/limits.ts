@@ -71,9 +71,12 @@ function expectLimit(findings: Findings, what: string, perSecond: number): void 
   );
 }
 
+export const doctorOutput = async (ground: RocketmqGround): Promise<string> =>
+  (await runPollux(['doctor'], environmentOf(polluxOf(ground)))).stdout;
+
 export const doctorSays = (ground: RocketmqGround, line: RegExp) =>
   eventually('doctor names the brokers with the hook', async () => {
-    assert.match((await runPollux(['doctor'], environmentOf(polluxOf(ground)))).stdout, line);
+    assert.match(await doctorOutput(ground), line);
     return true;
   });
 

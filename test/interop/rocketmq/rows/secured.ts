@@ -26,8 +26,8 @@ import { tell } from './near.ts';
 const COUNT = 30;
 /** The first command of a JVM also prints how its logging is set up. */
 const SHOWN_CHARACTERS = 1_500;
-const NODES = { accessKey: 'pollux-nodes', secretKey: 'the-secret-key-of-the-nodes' };
-const ADMIN = { accessKey: 'administrator', secretKey: 'the-secret-key-of-mqadmin' };
+export const NODES = { accessKey: 'pollux-nodes', secretKey: 'the-secret-key-of-the-nodes' };
+export const ADMIN = { accessKey: 'administrator', secretKey: 'the-secret-key-of-mqadmin' };
 const UNKNOWN_ACCOUNT = `knows no account ${NODES.accessKey}. Add it with mqadmin createUser`;
 /** What producers and readers send. The row's client has no account. */
 const CLIENT_CODES = '10,11,30,31,34,35,310';
@@ -38,7 +38,7 @@ function written(path: string, text: string): string {
   return path;
 }
 
-const accountIn = (directory: string, { accessKey, secretKey } = NODES) => ({
+export const accountIn = (directory: string, { accessKey, secretKey } = NODES) => ({
   accessKey,
   secretKey: { file: written(join(directory, accessKey), secretKey) },
 });
@@ -133,7 +133,7 @@ async function withFirstAcl(ground: RocketmqGround, findings: Findings): Promise
 }
 
 const AUTH = 'org.apache.rocketmq.auth';
-const SECOND_ACL = {
+export const SECOND_ACL = {
   authenticationEnabled: true,
   authenticationProvider: `${AUTH}.authentication.provider.DefaultAuthenticationProvider`,
   authenticationMetadataProvider: `${AUTH}.authentication.provider.LocalAuthenticationMetadataProvider`,

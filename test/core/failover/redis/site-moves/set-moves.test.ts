@@ -7,7 +7,7 @@ import type { SiteName } from '../../../../../src/core/primitives/identifiers.ts
 import { seededRandom } from '../../../../../src/core/primitives/seeded-random.ts';
 import { STEPPED_DOWN_CLOSED } from '../../../../../src/core/primitives/stored-details.ts';
 import type { Command } from '../../../../../src/core/state/command.ts';
-import { brokerSetWarnings } from '../../../../../src/http/endpoints/plan-warnings.ts';
+import { brokerSetWarnings, setMovesOf } from '../../../../../src/http/endpoints/plan-warnings.ts';
 import { registration } from '../../../state/broker-set-fixture.ts';
 import { drillBegin } from '../../../state/ledger.ts';
 import { command, terms } from '../../../state/rotations/rotation-fixture.ts';
@@ -156,7 +156,7 @@ test('the plan says what each kind of send meets, and names the sets that an ope
       groups: null,
     });
     assert.ok(plan.ok && plan.value.kind === 'drillPlan');
-    return brokerSetWarnings(world.state, plan.value.rows).join('\n');
+    return brokerSetWarnings(world.state, setMovesOf(world.state, plan.value.rows)).join('\n');
   };
   assert.match(warningsOf(pair()), /open transaction .* 60 s.*broker-a/);
   const ofThree = warningsOf(running());

@@ -1,0 +1,70 @@
+/** Compares the ACL users of two brokers. RocketMQ keeps users on each broker, and does not replicate them. */
+
+import { firstNames } from '../primitives/lists.ts';
+
+const USERS_NAMED = 5;
+
+export type AclUser = {
+  /** A keyed digest, which tells only whether two passwords are equal. */
+  readonly passwordDigest: string;
+  readonly isEnabled: boolean;
+  /** A super user needs no rights. */
+  readonly isSuper: boolean;
+  /** Each text stands for one action on one resource. Null if the broker does not check rights. */
+  readonly rights: { readonly allowed: ReadonlySet<string>; readonly denied: ReadonlySet<string> } | null;
+};
+
+export type Acl =
+  | { readonly kind: 'off' }
+  /** The broker has ACL, but its users are unknown. `why` is a whole sentence. */
+  | { readonly kind: 'unread'; readonly why: string }
+  | { readonly kind: 'read'; readonly users: ReadonlyMap<string, AclUser> };
+
+const LOCKOUTS = {
+  missing: (users: string) => `lacks ${users}`,
+  disabled: (users: string) => `has disabled ${users}`,
+  otherPassword: (users: string) => `has another password for ${users}`,
+  fewerRights: (users: string) => `lacks rights of ${users}`,
+} as const;
+
+/** A user who can work at one broker, and cannot do the same at another. */
+export type Lockout = { readonly user: string; readonly cause: keyof typeof LOCKOUTS };
+
+function losesRights(here: AclUser, there: AclUser): boolean {
+  const { rights: had } = here;
+  const { rights: has } = there;
+  if (there.isSuper || has === null) return false;
+  if (here.isSuper) return true;
+  if (had === null) return has.allowed.size === 0;
+  return (
+    [...had.allowed].some((right) => !has.allowed.has(right)) ||
+    [...has.denied].some((right) => !had.denied.has(right))
+  );
+}
+
+function causeOf(here: AclUser, there: AclUser | undefined): Lockout['cause'] | null {
+  if (!here.isEnabled) return null;
+  if (there === undefined) return 'missing';
+  if (!there.isEnabled) return 'disabled';
+  if (there.passwordDigest !== here.passwordDigest) return 'otherPassword';
+  return losesRights(here, there) ? 'fewerRights' : null;
+}
+
+/** The users whom a change of the master from one broker to the other would lock out, wholly or in part. */
+export function lockoutsOf(from: Acl, to: Acl): Lockout[] {
+  if (from.kind !== 'read' || to.kind !== 'read') return [];
+  return [...from.users].flatMap(([user, here]) => {
+    const cause = causeOf(here, to.users.get(user));
+    return cause === null ? [] : { user, cause };
+  });
+}
+
+/** Completes a sentence about a broker, as in "lacks the ACL user shop". Null without a lockout. */
+export function lockoutText(lockouts: readonly Lockout[]): string | null {
+  const parts = Object.entries(LOCKOUTS).flatMap(([cause, textOf]) => {
+    const users = [...new Set(lockouts.filter((one) => one.cause === cause).map(({ user }) => user))].sort();
+    if (users.length === 0) return [];
+    return textOf(`the ACL ${users.length === 1 ? 'user' : 'users'} ${firstNames(users, USERS_NAMED)}`);
+  });
+  return parts.length === 0 ? null : parts.join(', and ');
+}

@@ -1,0 +1,75 @@
+/** Has the governance worker read and compare RocketMQ's brokers, for `pollux doctor` and for the plans of moves. */
+import type { AnswerOf } from '../../contract/endpoints.ts';
+import type { BrokerToRead } from '../../core/broker-config/running-brokers.ts';
+import type { GroupName } from '../../core/primitives/identifiers.ts';
+import { sortedBy, sum } from '../../core/primitives/lists.ts';
+import { masterBrokerOf } from '../../core/state/rocketmq/broker-set-queries.ts';
+import type { Broker, BrokerSet } from '../../core/state/rocketmq/broker-set-state.ts';
+import { setUpOf } from '../../core/state/rocketmq/set-up.ts';
+import type { MetadataState } from '../../core/state/state.ts';
+import type { SetToRead } from '../../core/topics/details.ts';
+import { inSlices, mapInSteps } from '../../platform/turns.ts';
+import type { HttpListenerPorts } from '../endpoint.ts';
+import type { SetMove } from './plan-warnings.ts';
+
+const labelOf = ({ name }: BrokerSet, { id, address }: Broker): string =>
+  `broker ${id} of ${name} (${address})`;
+
+/** The brokers that have an id from the tier, and those that only register. The master comes first. */
+function setToRead(state: MetadataState, name: GroupName): SetToRead[] {
+  const set = state.brokerSets.get(name);
+  const named = state.namedSets.get(name);
+  const cluster = set?.cluster ?? named?.cluster;
+  if (cluster === undefined) return [];
+  const brokers = new Map<string, BrokerToRead>();
+  if (set !== undefined)
+    for (const broker of sortedBy([...set.brokers.values()], ({ id }) => (id === set.master ? 0 : id))) {
+      const { address } = broker;
+      if (address !== '')
+        brokers.set(address, { label: labelOf(set, broker), address, setUp: setUpOf(state, set, broker) });
+    }
+  for (const [, address] of sortedBy([...(named?.addresses ?? [])], ([id]) => id)) {
+    if (brokers.has(address)) continue;
+    const setUp = set === undefined ? null : setUpOf(state, set, { address });
+    brokers.set(address, { label: `the broker of ${name} at ${address}`, address, setUp });
+  }
+  return [{ holder: { kind: 'rocketmq', cluster, group: name }, brokers: [...brokers.values()] }];
+}
+
+export async function checkBrokerConfigs({
+  nodeApi,
+  governance,
+}: HttpListenerPorts): Promise<AnswerOf<'checks'>['brokerSettings']> {
+  const state = nodeApi.state();
+  const names = [...new Set([...state.brokerSets.keys(), ...state.namedSets.keys()])];
+  const sets = (await inSlices(mapInSteps(names, (name) => setToRead(state, name)))).flat();
+  const findings = await governance.view('judgeBrokerSets', { sets });
+  return {
+    brokers: sum(sets.map(({ brokers }) => brokers.length)),
+    findings: findings.ok
+      ? findings.value
+      : [{ level: 'advice', text: `Not checked on RocketMQ's brokers. ${findings.refusal.message}` }],
+  };
+}
+
+/** Warns of the ACL users whom these moves would lock out, and of the sets whose users cannot be compared. */
+export async function lockoutWarnings(
+  { governance }: HttpListenerPorts,
+  moves: readonly SetMove[],
+): Promise<string[]> {
+  const sets = moves.flatMap(({ set, to }): SetToRead[] => {
+    const from = masterBrokerOf(set);
+    if (from === null || to === undefined || from.id === to.id) return [];
+    const brokers = [from, to].map((broker) => ({
+      label: labelOf(set, broker),
+      address: broker.address,
+      setUp: null,
+    }));
+    return [{ holder: { kind: 'rocketmq', cluster: set.cluster, group: set.name }, brokers }];
+  });
+  if (sets.length === 0) return [];
+  const warnings = await governance.view('judgeSetMoves', { sets });
+  return warnings.ok
+    ? warnings.value
+    : [`The ACL users of the brokers were not compared. ${warnings.refusal.message}`];
+}
