@@ -94,7 +94,7 @@ describe('one tier with every kind of broker', NEEDS_JAVA, () => {
   test('console: pauses, rewinds and dead letters', long('topics'), checksOf(inTheConsole));
   test('proxies: commands on topics that are read by POP', long('topics'), checksOf(behindProxies));
   test("tags: they pass between our clients and Java's", long('topics'), checksOf(tagsPass));
-  test('bundles: an application in one file sends and receives', async () => {
+  test('bundles: an application in one file sends and receives', long('topics'), async () => {
     await bundlesSendAndReceive(await ground.get());
   });
   test('traces: one trace runs through a message on Kafka and on RocketMQ', long('topics'), async () => {
