@@ -3,10 +3,13 @@ import { hostname } from 'node:os';
 import type { Refusal } from '../core/primitives/refusal.ts';
 import { originOf } from '../core/streams/origin.ts';
 import { REPORT_LIMITS } from '../core/streams/session-messages.ts';
+import { kindsWithoutClient } from './external/installed-clients.ts';
 import { pause, SDK_LIMITS } from './limits.ts';
 import { PASSING_REFUSALS } from './node-http.ts';
 import type { RouteClient, RouteClientOptions } from './route-client.ts';
 import type { SdkListener } from './sdk-event.ts';
+import { SendFailures } from './send-failures.ts';
+import type { SendOutcome } from './send-outcome.ts';
 import { SendQueue } from './send-queue.ts';
 import { type Meter, Session } from './session.ts';
 import { systemTier, systemTime } from './system-ports.ts';
@@ -33,6 +36,7 @@ export class ProducerSession {
   delayRefusal: Refusal | null = { code: 'noLeader', message: unconfirmed('No node has answered yet.') };
   readonly #session: Session;
   readonly #topics = new Set<string>();
+  readonly #failures = new SendFailures(() => performance.now());
   readonly #queues = new Map<string, SendQueue>();
   /** The topics of the report that is under way. */
   #reported: readonly string[] = [];
@@ -42,6 +46,7 @@ export class ProducerSession {
   constructor(application: string, options: RouteClientOptions, routes: RouteClient, onEvent: SdkListener) {
     const onProblem = ({ code, message }: Refusal): void =>
       onEvent({ type: 'problem', code, detail: message });
+    const lacksPackages = kindsWithoutClient();
     const presence = { isBackground: true };
     this.grants = new WriteGrants(application, options);
     this.origin = originOf(String(application), hostname());
@@ -53,6 +58,7 @@ export class ProducerSession {
           this.#reported = [...this.#topics];
           return { topics: this.#reported, consumer: null };
         },
+        diagnose: () => ({ failingSends: this.#failures.report(), lacksPackages }),
         onProblem,
         onAssignment: ({ shares, deniedTopics = [] }) => {
           this.deniedTopics = deniedTopics;
@@ -80,6 +86,11 @@ export class ProducerSession {
     this.#topics.add(topic);
     this.#session.start();
     this.#session.reportNow();
+  }
+
+  /** Records how a send has ended. A topic that never had a route is left out, because its name may be invalid. */
+  noteOutcome(topic: string, outcome: SendOutcome): void {
+    if (this.#topics.has(topic)) this.#failures.note(topic, outcome);
   }
 
   /** Null beyond the topics that a report can name. */

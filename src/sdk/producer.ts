@@ -289,10 +289,11 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
     return this.#closing.signal.aborted ? CLOSED : ABORTED;
   }
 
-  #conclude({ signal }: Call, send: Send, durationMs: number): SendOutcome {
+  #conclude({ topic, signal }: Call, send: Send, durationMs: number): SendOutcome {
     const outcome = must(send.outcome, 'attempts end with an outcome');
     const end = outcome.kind === 'acknowledged' ? 'succeeded' : 'failed';
     this.#session.meter.record(end, durationMs, send.message.encoded.bytes);
+    this.#session.noteOutcome(topic, outcome);
     if (outcome.kind === 'refused') this.#tell(outcome);
     else if (outcome.kind === 'unknown' && signal?.aborted !== true)
       this.#tell({

@@ -40,8 +40,8 @@ export function withinGrants(
   const isMisnamed =
     caller !== null && state.applications.has(named) && !permits(caller.grant, 'join', named);
   const application = isMisnamed && ofGroup !== null ? ofGroup.name : report.application;
-  return {
-    report: { ...report, application, topics: report.topics.filter((topic) => !denied.has(topic)) },
-    denied,
-  };
+  const topics = report.topics.filter((topic) => !denied.has(topic));
+  // Failing sends alert the application that a producer names, so a false name counts only with a grant for the topic.
+  const failingSends = report.failingSends?.filter(({ topic }) => !isMisnamed || topics.includes(topic));
+  return { report: { ...report, application, topics, ...(failingSends && { failingSends }) }, denied };
 }

@@ -1,5 +1,6 @@
 /** Tells which kinds of external cluster this process has a client for. */
 import { IS_KAFKA_BUILT_IN, KAFKA_PACKAGE } from '../../brokers/kafka/client/library-source.ts';
+import { EXTERNAL_KINDS } from '../../core/primitives/broker-kinds.ts';
 import { isInstalled } from '../optional-packages.ts';
 import type { RouteCluster } from './port.ts';
 import { ROCKETMQ_PACKAGE } from './rocketmq-client.ts';
@@ -13,3 +14,5 @@ export function canLoadClient(kind: RouteCluster['kind']): boolean {
       return isInstalled(ROCKETMQ_PACKAGE);
   }
 }
+
+export const kindsWithoutClient = (): string[] => EXTERNAL_KINDS.filter((kind) => !canLoadClient(kind));
