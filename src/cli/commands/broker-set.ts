@@ -33,7 +33,8 @@ const brokerSetElect: Subcommand = (register) =>
       .option('--unsafe', 'accept the loss of messages that only members of the sync state set hold'),
     async ({ connection, interruption, progress }, { positionals: [brokerSet], options }) => {
       const body = { unsafe: false, ...options };
-      const client = new AdminClient({ ...connection, timeoutMs: connection.timeoutMs + LIMITS.slaveCopyMs });
+      const timeoutMs = connection.timeoutMs + LIMITS.slaveCopyMs + LIMITS.lateElectionMs;
+      const client = new AdminClient({ ...connection, timeoutMs });
       const answer = orFail(
         await progress.during(
           `electing broker ${body.to} of ${brokerSet}, once it has copied topics, groups and offsets`,
