@@ -3,6 +3,7 @@
  * noted.
  */
 import { z } from 'zod';
+import { releaseOfOrdinal } from '../../../core/primitives/rocketmq-release.ts';
 import { listOf, offset, tableOf } from '../parse.ts';
 
 /** Offsets of queues count messages, and stay far below 2^53. */
@@ -102,6 +103,9 @@ export const sendStateSchema = z
 /** The end of a broker's commit log, from its answer about its epochs. */
 export const logEndSchema = z.object({ maxOffset: offset });
 
+/** A broker's role, from the same answer. A master has the id 0. */
+export const brokerRoleSchema = z.object({ brokerId: z.int() });
+
 /** Where a message is in the commit log, and how many bytes it takes there. */
 const queueEntrySchema = z.object({ physicOffset: count, physicSize: count, tagsCode: count.catch(0) });
 export type QueueEntry = z.output<typeof queueEntrySchema>;
@@ -141,16 +145,19 @@ export const allProducersSchema = z.object({
   data: tableOf(listOf(z.object({ ...clientShape, remoteIP: z.string() }))),
 });
 
+/** A consumer's statistics of the last minute in one topic. `consumeRT` is the mean time of its handler in milliseconds. */
+const consumeStatusSchema = z.object({
+  consumeRT: z.number().default(0),
+  consumeOKTPS: z.number().min(0).default(0),
+  consumeFailedTPS: z.number().min(0).default(0),
+});
+
 export const runningInfoSchema = z.object({
   subscriptionSet: listOf(z.object({ topic: z.string(), subString: z.string().default('*') })),
   mqTable: queueTableOf(z.object({ cachedMsgCount: count.default(0), droped: z.boolean().default(false) })),
   mqPopTable: tableOf(z.unknown()),
-  /** The consumer's statistics by topic. `consumeRT` is the mean time of its handler in milliseconds. */
-  statusTable: z.record(z.string(), z.object({ consumeRT: z.number().default(0) })).catch({}),
+  statusTable: z.record(z.string(), consumeStatusSchema).catch({}),
 });
-
-/** RocketMQ numbers its releases. From 4.0.0 on, each digit of a version is one decimal digit of half that ordinal. */
-const ORDINAL_OF_4_0_0 = 213;
 
 /**
  * A client's language and version, for display. Clients in languages other than Java report the ordinal of the protocol
@@ -164,6 +171,6 @@ export function clientVersionText({
   readonly version: number;
 }): string {
   if (language !== 'JAVA') return language;
-  const digits = 400 + Math.floor((version - ORDINAL_OF_4_0_0) / 2);
-  return digits < 400 || digits > 999 ? 'Java' : `Java ${[...String(digits)].join('.')}`;
+  const release = releaseOfOrdinal(version);
+  return release === null ? 'Java' : `Java ${release}`;
 }
