@@ -1,4 +1,7 @@
-/** Searches topics on RocketMQ: by id and key in the broker's index, and by time, trace id and body in its queues. */
+/**
+ * Searches topics on RocketMQ: by id and key in the broker's index, and by time, trace id and body in its queues. The
+ * queues are also read for ids and keys if the index has a gap.
+ */
 
 import { type MessageLife, SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
 import { accepted, type Result } from '../../../core/primitives/refusal.ts';
@@ -20,6 +23,7 @@ import {
   uniqueKeyOf,
 } from '../stored-messages.ts';
 import { type AtSet, atSet } from './at-set.ts';
+import { hasIndexGap } from './index-gaps.ts';
 import { lifeAtSet } from './life.ts';
 import { locateOffsetId } from './offset-ids.ts';
 import { HALF_TOPIC, transactionFate } from './transactions.ts';
@@ -39,7 +43,7 @@ async function livesOf(at: AtSet, messages: readonly StoredMessage[]): Promise<R
   return accepted(lives);
 }
 
-const isIndexed = (wanted: Wanted, message: StoredMessage): boolean =>
+const hasIdOrKey = (wanted: Wanted, message: StoredMessage): boolean =>
   [idOf(message), uniqueKeyOf(message)].some((id) =>
     isWanted(wanted, { id, keys: keysOf(message), properties: '' }),
   );
@@ -67,7 +71,7 @@ async function lookInIndex(at: AtSet, { step, wanted }: Look, text: string): Pro
     storedWallMs >= step.fromWallMs && storedWallMs <= step.untilWallMs;
   const lives = await livesOf(
     at,
-    [...queued.value, ...waiting].filter((one) => isIndexed(wanted, one) && isInRange(one)),
+    [...queued.value, ...waiting].filter((one) => hasIdOrKey(wanted, one) && isInRange(one)),
   );
   const isCut = queued.value.length >= SEARCH_LIMITS.indexResults && wanted?.byContent;
   const notes = aside.flatMap((found) =>
@@ -81,13 +85,38 @@ async function lookInIndex(at: AtSet, { step, wanted }: Look, text: string): Pro
     notes.push(
       `${place.group} gives only the newest ${SEARCH_LIMITS.indexResults} messages of a key. Name an earlier range for more.`,
     );
-  return lives.ok ? accepted({ lives: lives.value, notes, at: null }) : lives;
+  if (!lives.ok) return lives;
+  // Without a range, the index is searched for all times, but the queues for the last hour at most.
+  const gap = step.fromWallMs === 0 && lives.value.length === 0 ? await hasIndexGap(at, step) : null;
+  if (gap?.ok && gap.value)
+    notes.push(
+      `The index of ${place.group} lacks messages, as it does after a broker's crash. Only a search that names a range of time finds all of them.`,
+    );
+  return accepted({ lives: lives.value, notes, at: null });
 }
 
-/**
- * Whether a scanned message matches. Messages that the index lookup finds are left out, so that none is listed twice.
- * If a body cannot be searched, a note is added to `notes`.
- */
+/** Leaves out the scanned messages that the lookup in the index lists, so that none is listed twice. */
+async function withoutIndexed(
+  { broker, place }: AtSet,
+  { step, wanted }: Look,
+  found: readonly StoredMessage[],
+  notes: Set<string>,
+): Promise<Result<readonly StoredMessage[]>> {
+  if (wanted === null || !found.some((one) => hasIdOrKey(wanted, one))) return accepted(found);
+  const indexed = await readIndex(broker, place.topic, wanted.text, step.fromWallMs, step.untilWallMs);
+  if (!indexed.ok) return indexed;
+  // A full answer is cut, so it does not show that the index lacks a message.
+  const isCut = indexed.value.length >= SEARCH_LIMITS.indexResults;
+  const listed = new Set(indexed.value.map(({ commitLogOffset }) => commitLogOffset));
+  const left = found.filter((one) => !hasIdOrKey(wanted, one) || !(isCut || listed.has(one.commitLogOffset)));
+  if (left.some((one) => hasIdOrKey(wanted, one)))
+    notes.add(
+      `The index of ${place.group} lacks messages that its queues have, so their retries and dead letters may not be shown.`,
+    );
+  return accepted(left);
+}
+
+/** Whether a scanned message matches. If a body cannot be searched, a note is added to `notes`. */
 function isWantedInQueue(wanted: Wanted, message: StoredMessage, notes: Set<string>): boolean {
   if (wanted === null) return true;
   const bodyIncludes = (text: string): boolean => {
@@ -99,17 +128,14 @@ function isWantedInQueue(wanted: Wanted, message: StoredMessage, notes: Set<stri
     return body?.includes(text) === true;
   };
   return (
-    !isIndexed(wanted, message) &&
+    hasIdOrKey(wanted, message) ||
     isWanted(wanted, { id: '', keys: [], properties: propertiesText(message), bodyIncludes })
   );
 }
 
 /** Scans one queue from the cursor on, until `limit` messages are found or half of the request's time is used. */
-async function lookInQueues(
-  at: AtSet,
-  pace: SearchPace,
-  { step, wanted, at: cursor, limit }: Look,
-): Promise<Result<Looked>> {
+async function lookInQueues(at: AtSet, pace: SearchPace, look: Look): Promise<Result<Looked>> {
+  const { step, wanted, at: cursor, limit } = look;
   const {
     broker,
     place: { topic, group },
@@ -153,7 +179,8 @@ async function lookInQueues(
       if (isInRange && isWantedInQueue(wanted, message, notes)) found.push(message);
     }
   }
-  const lives = await livesOf(at, found);
+  const unlisted = await withoutIndexed(at, look, found, notes);
+  const lives = unlisted.ok ? await livesOf(at, unlisted.value) : unlisted;
   if (!lives.ok) return lives;
   const isDone = offset >= maxOffset || wallMs > step.untilWallMs;
   const position = isDone ? (queueId + 1 < queues ? `${queueId + 1} ` : null) : `${queueId} ${offset}`;
@@ -163,6 +190,15 @@ async function lookInQueues(
     at: position,
     share: shareOf(step, queueId, Math.max(1, queues), wallMs),
   });
+}
+
+/** Scans the queues, unless the index has already answered the search. */
+async function lookInRange(at: AtSet, pace: SearchPace, look: Look): Promise<Result<Looked>> {
+  const { step, wanted, at: cursor } = look;
+  const isScan = cursor !== null || wanted === null || wanted.traceId !== null || wanted.inBodies;
+  const needsScan = isScan ? accepted(true) : await hasIndexGap(at, step);
+  if (!needsScan.ok) return needsScan;
+  return needsScan.value ? lookInQueues(at, pace, look) : accepted(NOTHING);
 }
 
 async function oldestLeft({ broker, place: { topic } }: AtSet): Promise<Result<(number | null)[]>> {
@@ -187,8 +223,8 @@ export const rocketmqSearch = (ports: BrokerHost, pace: SearchPace): Searcher =>
     const { step, wanted } = look;
     if (step.kind === 'aside' && wanted !== null)
       return atSet(ports, place, (at) => lookInIndex(at, look, wanted.text));
-    const needsScan =
-      step.kind === 'range' && (wanted === null || wanted.traceId !== null || wanted.inBodies);
-    return needsScan ? atSet(ports, place, (at) => lookInQueues(at, pace, look)) : accepted(NOTHING);
+    return step.kind === 'range'
+      ? atSet(ports, place, (at) => lookInRange(at, pace, look))
+      : accepted(NOTHING);
   },
 });
