@@ -1,10 +1,7 @@
 /**
  * Chooses a master from the brokers that answered a fresh probe, or sent a fresh heartbeat if they cannot be probed.
  * The highest last epoch wins, then the highest offset. Ties go to the lower RocketMQ election priority, then to the
- * lower id.
- *
- * The IDC breaks no ties. If a master was lost with its IDC, no candidate is in that IDC. And IDCs in which automatic
- * action is stopped were excluded before.
+ * IDC of the old master, because the set's clients are near it, and then to the lower id.
  */
 
 import type { BrokerSetRequest } from '../../leader/requests.ts';
@@ -13,7 +10,7 @@ import { MAX_EPOCH, type SiteName } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { refused } from '../../primitives/refusal.ts';
-import type { BrokerCandidate, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
+import type { Broker, BrokerCandidate, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
 import { highestPlausibleEpoch, type SetEpochs } from '../../state/rocketmq/restored-epochs.ts';
 import type { BrokerHeartbeat, KnownHeartbeat } from './evidence.ts';
 import { closedIdcs } from './records.ts';
@@ -47,7 +44,8 @@ export type ReadBroker = {
   readonly byHeartbeat?: { readonly why: string; readonly ageMs: number; readonly grows: boolean };
 };
 
-type ChosenSet = Pick<BrokerSet, 'name'> & SetEpochs;
+type ChosenSet = Pick<BrokerSet, 'name' | 'master'> &
+  SetEpochs & { readonly brokers: ReadonlyMap<number, Pick<Broker, 'site'>> };
 
 /** The largest valid offset. RocketMQ's offsets are signed 64-bit numbers. */
 export const MOST_BYTES = 2n ** 63n - 1n;
@@ -125,12 +123,18 @@ function detailOf({ reigns, byHeartbeat }: ReadBroker): string {
 }
 
 /** Sorts the better candidate first. With `prefersMaster`, a running master beats the other brokers of its epoch. */
-function byWhatTheyHold(prefersMaster: boolean): (one: ReadBroker, other: ReadBroker) => number {
+function byWhatTheyHold(
+  set: ChosenSet,
+  prefersMaster: boolean,
+): (one: ReadBroker, other: ReadBroker) => number {
+  const home = set.master === null ? null : set.brokers.get(set.master)?.site;
+  const isHome = ({ site }: ReadBroker): boolean => site !== null && site === home;
   return (one, other) => {
     if (one.epoch !== other.epoch) return other.epoch - one.epoch;
     if (prefersMaster && one.reigns !== other.reigns) return one.reigns ? -1 : 1;
     if (one.maxOffset !== other.maxOffset) return one.maxOffset > other.maxOffset ? -1 : 1;
     if (one.priority !== other.priority) return one.priority - other.priority;
+    if (isHome(one) !== isHome(other)) return isHome(one) ? -1 : 1;
     return one.id - other.id;
   };
 }
@@ -154,7 +158,7 @@ export function chooseMaster(
   const results = asked.map((broker) => ({ broker, result: readBroker(set, broker) }));
   const read = new Map<number, ReadBroker>();
   for (const { result } of results) if (typeof result !== 'string') read.set(result.id, result);
-  const [chosen] = [...read.values()].filter(eligible).sort(byWhatTheyHold(prefersMaster));
+  const [chosen] = [...read.values()].filter(eligible).sort(byWhatTheyHold(set, prefersMaster));
   const candidates = results.map(({ broker, result }): BrokerCandidate => {
     const { id, site } = broker;
     if (typeof result === 'string')
@@ -185,7 +189,7 @@ export function chooseMaster(
  * the longest unless it has lost unflushed messages. So only a longest log may win, and the master wins a tie.
  */
 export function chooseAfterRestart(
-  set: ChosenSet & Pick<BrokerSet, 'master'>,
+  set: ChosenSet,
   asked: readonly AskedBroker[],
   eligible: (broker: ReadBroker) => boolean,
 ): Choice {

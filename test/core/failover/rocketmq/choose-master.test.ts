@@ -34,9 +34,16 @@ describe('choose master', () => {
     serves: more.serves ?? true,
     answer: answered(epoch, maxOffset, { brokerId: more.reigns === true ? 0 : id }),
   });
-  const SET = { name: NAME, masterEpoch: 1 };
+  const SET = { name: NAME, masterEpoch: 1, master: 9, brokers: new Map([[9, { site: IDC_B }]]) };
   const chosen = (brokers: readonly AskedBroker[], prefersMaster = false): number | null =>
     chooseMaster(SET, brokers, () => true, prefersMaster).chosen?.id ?? null;
+
+  test("among equals, a broker in the old master's IDC wins, unless priorities say otherwise", () => {
+    const near = { ...asked(2, 3, 7n), site: IDC_B };
+    assert.equal(chosen([asked(1, 3, 7n), near]), 2);
+    assert.equal(chosen([asked(1, 3, 8n), near]), 1);
+    assert.equal(chosen([asked(1, 3, 7n, { priority: 1 }), near]), 1);
+  });
 
   test('the highest epoch, then the highest offset, exactly: a gap above 2^53 is a gap', () => {
     assert.equal(chosen([asked(1, 3, 999n), asked(2, 4, 1n)]), 2);
