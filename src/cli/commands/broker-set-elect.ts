@@ -48,7 +48,8 @@ export const brokerSetElect: Subcommand = (register) =>
       const { connection, interruption, progress } = invocation;
       const body = { unsafe: options.unsafe === true, to: options.to };
       if (options.plan === true) return showPlan(invocation, brokerSet, body);
-      const client = new AdminClient({ ...connection, timeoutMs: connection.timeoutMs + LIMITS.slaveCopyMs });
+      const timeoutMs = connection.timeoutMs + LIMITS.slaveCopyMs + LIMITS.lateElectionMs;
+      const client = new AdminClient({ ...connection, timeoutMs });
       const answer = orFail(
         await progress.during(
           `electing broker ${body.to} of ${brokerSet}, once it has copied topics, groups and offsets`,

@@ -223,6 +223,8 @@ export const LIMITS = {
   slaveCopyMs: 28_000,
   /** A RocketMQ master that is closed for a planned election opens by itself after this time. */
   masterClosedMs: 10_000,
+  /** An operator's request waits this much longer for a RocketMQ election that has outlasted the leader's answer. */
+  lateElectionMs: 15_000,
   /** Plans of allocations, drills and rotations that one node works on or keeps waiting. */
   plansAtOnce: 16,
   /** Longest RocketMQ topic name. A POP retry topic's name contains a group's and a topic's: up to 390 characters. */

@@ -7,7 +7,9 @@ import type { Alert } from '../../core/alerts/board.ts';
 import { type BrokerEvidenceRow, periodsOfRows } from '../../core/failover/rocketmq/evidence.ts';
 import { detectionTimeMs } from '../../core/failover/rocketmq/periods.ts';
 import type { BrokerRef } from '../../core/leader/messages.ts';
+import type { NodeApi } from '../../core/node/node-api.ts';
 import { clusterName, type GroupName, groupKey, groupName } from '../../core/primitives/identifiers.ts';
+import { LIMITS } from '../../core/primitives/limits.ts';
 import { byText } from '../../core/primitives/lists.ts';
 import { pageOf } from '../../core/primitives/pages.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
@@ -300,6 +302,24 @@ export const brokerSetChange = serveBody(
   },
 );
 
+/** Waits until the set has a master in an epoch after `masterEpoch`, and returns false if that takes too long. */
+function awaitElection(nodeApi: NodeApi, { name, masterEpoch }: BrokerSet): Promise<boolean> {
+  return new Promise((resolve) => {
+    const end = (isElected: boolean): void => {
+      clearTimeout(timer);
+      unsubscribe();
+      resolve(isElected);
+    };
+    const look = (): void => {
+      const set = nodeApi.state().brokerSets.get(name);
+      if (set !== undefined && set.master !== null && set.masterEpoch > masterEpoch) end(true);
+    };
+    const timer = setTimeout(() => end(false), LIMITS.lateElectionMs).unref();
+    const unsubscribe = nodeApi.onApplied(look);
+    look();
+  });
+}
+
 export const brokerSetElect = serveBody(
   ENDPOINTS.brokerSetElect,
   async ({ parameters, body, by, ports: { nodeApi, governance } }) => {
@@ -334,15 +354,23 @@ export const brokerSetElect = serveBody(
         by,
       },
     });
-    if (!reply.ok) return reply;
-    if (reply.value.kind !== 'applied') return unexpectedReply('brokerSet', reply.value);
+    // The leader answers within the 3 s that a broker waits, but the election goes on.
+    const isLate =
+      !reply.ok && reply.refusal.code === 'timedOut' && (await awaitElection(nodeApi, set.value));
+    if (!reply.ok && !isLate) return reply;
+    if (reply.ok && reply.value.kind !== 'applied') return unexpectedReply('brokerSet', reply.value);
     const elected = nodeApi.state().brokerSets.get(name);
     const master = elected === undefined ? null : masterBrokerOf(elected);
     if (elected === undefined || master === null)
       return refused('notActive', `Broker set ${name} lost its master again at once.`);
+    if (isLate && master.id !== body.to)
+      return refused(
+        'stale',
+        `Broker ${master.id} of ${name} was elected meanwhile, and not broker ${body.to}.`,
+      );
     return accepted({
       kind: 'elected' as const,
-      changed: reply.value.changed,
+      changed: reply.ok && reply.value.kind === 'applied' ? reply.value.changed : true,
       master: master.id,
       masterEpoch: elected.masterEpoch,
     });
