@@ -119,7 +119,7 @@ export class WriteRates {
 }
 
 /** The masters of groups and of RocketMQ broker sets, each with its IDC, or null if that is unknown. */
-function* mastersOf(state: MetadataState): Generator<readonly [GroupKey, SiteName | null]> {
+export function* mastersOf(state: MetadataState): Generator<readonly [GroupKey, SiteName | null]> {
   for (const group of state.groups.values()) {
     const master = masterOf(group);
     if (master !== null) yield [group.key, master.site];

@@ -30,6 +30,7 @@ import {
 } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
+import { releaseOfOrdinal } from '../primitives/rocketmq-release.ts';
 import { activeSyncSet, findGroup, findReplica } from '../state/queries.ts';
 import type { BrokerSet, Registration } from '../state/rocketmq/broker-set-state.ts';
 import type { BrokerGroup, Replica } from '../state/state.ts';
@@ -444,7 +445,7 @@ function brokerRow(
     role,
     heardMsAgo: msAgo(now.monotonicMs - Math.min(...rows.map(({ ageMs }) => ageMs)), now),
     lagBytes: ahead === undefined || offset === undefined ? null : bytesBehind(ahead, offset),
-    version: ordinal === undefined ? null : `ordinal ${ordinal}`,
+    version: ordinal === undefined ? null : releaseOfOrdinal(ordinal),
     restartedMsAgo: null,
   };
 }

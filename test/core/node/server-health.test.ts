@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { type NodeName, nodeName, type ReplicaId } from '../../../src/core/primitives/identifiers.ts';
 import { adoptedGroup, type GroupTier, NODES } from '../failover/redis/adopted-group.ts';
 import { B1, M } from '../failover/redis/fake-servers.ts';
+import { recordedWorld, registerAsNewest } from '../failover/rocketmq/recorded-brokers.ts';
 
 const WITHIN_MS = 2_500;
 const WITNESS = nodeName('pollux-w');
@@ -54,4 +55,11 @@ test('a lone witness does not judge a server that it has never reached', () => {
   tier.isolate(WITNESS);
   tier.tier.run(WITHIN_MS);
   assert.equal(rowAt(tier, WITNESS, B1).state, 'unknown');
+});
+
+test("a RocketMQ broker's version is its release", () => {
+  const world = recordedWorld([1, 1, 1]);
+  registerAsNewest(world);
+  const servers = world.tier.loop(world.leader).serverHealth(world.tier.now);
+  assert.deepEqual([...new Set(servers.map(({ version }) => version))], ['5.5.0']);
 });

@@ -44,6 +44,18 @@ describe('broker sets', () => {
     return fake;
   }
 
+  it('the status counts the masters of both kinds of set', async () => {
+    const fake = node();
+    fake.store.groups.clear();
+    must(fake.apply(elect(2, 1)));
+    const { ask } = await openListener(fake);
+    const { idcs } = await ask(ENDPOINTS.status, '/v1/status');
+    assert.deepEqual(
+      idcs?.map(({ name, masters }) => `${name} ${masters}`),
+      ['idc-a 1', 'idc-b 1'],
+    );
+  });
+
   describe('/v1/broker-sets', () => {
     it('lists sets that are controlled and sets that only register', async () => {
       const { ask } = await openListener(node());
@@ -230,6 +242,22 @@ describe('broker sets', () => {
         fake.submitted.filter(({ type }) => type === 'brokerSet'),
         [],
       );
+    });
+
+    it("waits for an election that outlasts the leader's answer, and says if another broker wins it", async () => {
+      const electLate = async (winner: number) => {
+        const fake = node();
+        fake.answer = () => {
+          setImmediate(() => must(fake.apply(elect(winner, 1, { reason: 'operator' }))));
+          return refused('timedOut', 'No master was elected in time; ask again.');
+        };
+        return openListener(fake);
+      };
+      const sent = { body: { to: 2 } };
+      const done = await (await electLate(2)).ask(ENDPOINTS.brokerSetElect, `${path}/broker-a/elect`, sent);
+      assert.deepEqual(done, { kind: 'elected', changed: true, master: 2, masterEpoch: 2 });
+      const other = await (await electLate(1)).refusal('stale', `${path}/broker-a/elect`, sent);
+      assert.match(other.message, /Broker 1 of broker-a was elected meanwhile/);
     });
 
     it('takes names that RocketMQ takes', async () => {
