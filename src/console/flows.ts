@@ -1,6 +1,6 @@
 /** Turns a flow (one consumer group in one topic) into what its page draws: causes over time, and members by queues. */
 import type { FlowDetailAnswer } from '../contract/flows.ts';
-import type { Cause } from '../core/primitives/backlog-causes.ts';
+import type { Cause, DetailedCause } from '../core/primitives/backlog-causes.ts';
 import { byName } from './groups.ts';
 import type { Tone } from './words.ts';
 
@@ -14,13 +14,17 @@ export const CAUSE_TONES: Readonly<Record<Cause, Tone>> = {
   none: 'ok',
 };
 
-type Band = { readonly cause: Cause; readonly fromAgoMs: number; readonly toAgoMs: number };
+type Band = DetailedCause & { readonly fromAgoMs: number; readonly toAgoMs: number };
 
 /** Joins neighbouring points that have the same cause. A cause lasts until the next point, and the last one until now. */
-export function bandsOf(history: readonly { readonly agoMs: number; readonly cause: Cause }[]): Band[] {
-  const starts = history.filter(({ cause }, at) => cause !== history[at - 1]?.cause);
-  return starts.map(({ cause, agoMs }, at) => ({
+export function bandsOf(history: readonly (DetailedCause & { readonly agoMs: number })[]): Band[] {
+  const starts = history.filter(
+    ({ cause, isRetrying }, at) =>
+      cause !== history[at - 1]?.cause || isRetrying !== history[at - 1]?.isRetrying,
+  );
+  return starts.map(({ cause, isRetrying, agoMs }, at) => ({
     cause,
+    ...(isRetrying && { isRetrying }),
     fromAgoMs: agoMs,
     toAgoMs: starts[at + 1]?.agoMs ?? 0,
   }));

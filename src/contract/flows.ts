@@ -24,6 +24,10 @@ const rateSchema = z
   .nullable()
   .meta({ description: 'The rate in messages a second. It is null until two samples have been taken.' });
 const causeSchema = z.enum(CAUSES);
+const isRetryingSchema = z.boolean().optional().meta({
+  description:
+    'True if the cause is `slow` because many attempts fail, or because due retries stay unread. It is never set for a single queue or IDC.',
+});
 const idcSchema = z.string().nullable();
 const readerSchema = z.object({ member: z.string(), idc: idcSchema });
 
@@ -57,7 +61,22 @@ const figuresShape = {
     description:
       'The lost IDC for whose consumers the messages wait. The cause is then `noReader`, or `unknown` if the tier cannot tell whether the reader was there.',
   }),
+  isRetrying: isRetryingSchema,
 };
+
+const retriesSchema = z.object({
+  failedPerSecond: rateSchema,
+  failedShare: z.number().min(0).max(1).nullable().meta({
+    description: "The share of the handlers' recent calls that failed, or null if there was no call.",
+  }),
+  due: countSchema.nullable().meta({
+    description:
+      "The retries that are due and not acknowledged, in the consumer group's retry topics on RocketMQ. It is null if there is no such topic.",
+  }),
+  oldestAgeMs: millisecondsSchema
+    .nullable()
+    .meta({ description: 'The time for which the oldest of those retries has been due.' }),
+});
 
 const flowSchema = z.object({
   ...topicShape,
@@ -71,6 +90,10 @@ const flowSchema = z.object({
     .string()
     .meta({ description: 'The cause of the backlog in words, with the queues and members concerned.' }),
   deadLetters: countSchema,
+  retries: retriesSchema.optional().meta({
+    description:
+      'Failed attempts and due retries. Absent if neither the members nor the brokers report them.',
+  }),
 });
 
 const flowDetailSchema = flowSchema.extend({
@@ -103,6 +126,7 @@ const flowDetailSchema = flowSchema.extend({
         writtenPerSecond: rateSchema,
         consumedPerSecond: rateSchema,
         cause: causeSchema,
+        isRetrying: isRetryingSchema,
       }),
     )
     .meta({

@@ -125,7 +125,7 @@ const pulseLinkSchema = z.object({
 });
 
 const pulseIdcSchema = idcSchema.extend({
-  /** The number of masters in this IDC. Unlike in `/v1/status`, RocketMQ masters count too. */
+  /** The number of masters in this IDC. Unlike in `/v1/status`, RocketMQ masters with fixed roles do not count. */
   masters: countSchema,
   /** The total write rate of the masters in this IDC; null if none of them is measured. */
   writtenBytesPerSecond: rateSchema,

@@ -22,7 +22,7 @@ import type { SharedResults } from './shared-results.ts';
 const JUDGE_EVERY_MS = 5_000;
 
 /**
- * For this long after a new offset or a new slave, the reconciliation copies offsets as often as the master is sampled. One
+ * For this long after a new offset, a rewind or a new slave, the reconciliation copies offsets as often as the master is sampled. One
  * run is not enough, because a slave takes an offset only after it has copied the topic and the consumer group.
  */
 const NEW_OFFSETS_MS = 30_000;
@@ -35,11 +35,16 @@ const offsetCountOf = ({ groups }: SetSample): number =>
     groups.flatMap(({ topics }) => topics).map(({ queues, withoutOffset }) => queues.length - withoutOffset),
   );
 
+/** The time of the newest rewind in a sample, or 0. */
+const rewoundWallMsOf = (sample: SetSample | undefined): number =>
+  Math.max(0, ...(sample?.rewinds ?? []).map(({ wallMs }) => wallMs));
+
 /** A broker set at the last tick, when it last changed, and when this leader first saw the set. */
 type Seen = Pick<WatchedSet, 'master' | 'topics' | 'brokerIds'> & {
   readonly changedMs: number;
   readonly firstMs: number;
   readonly offsets: OffsetCopies;
+  readonly rewoundWallMs: number;
 };
 
 /** The consumer groups that have broadcasting members in these samples, each as `CLUSTER/NAME`. */
@@ -136,12 +141,13 @@ export class BrokerSets implements Feature {
   }
 
   /** Consumers can skip a queue's backlog at a new master that has no offset for it, whereas an old offset only repeats messages. */
-  #offsetCopies(set: GroupName, slaves: number): OffsetCopies {
+  #offsetCopies(set: GroupName, slaves: number, hasNewRewind: boolean): OffsetCopies {
     const before = this.#seen.get(set)?.offsets ?? { count: null, grownMs: -Infinity };
     const sample = this.#results.lastFinding({ kind: 'rocketmq', set });
     if (sample === null) return before;
     const count = offsetCountOf(sample.value) * slaves;
-    return { count, grownMs: count > (before.count ?? count) ? this.#nowMs() : before.grownMs };
+    const isNews = hasNewRewind || count > (before.count ?? count);
+    return { count, grownMs: isNews ? this.#nowMs() : before.grownMs };
   }
 
   /** Begins the reconciliation of one set if it is due. */
@@ -150,12 +156,20 @@ export class BrokerSets implements Feature {
     const before = this.#seen.get(set);
     const hasNewMaster = before?.master !== master;
     const hasNewBroker = brokerIds.some((id) => !before?.brokerIds.includes(id));
+    // Until the slaves have a rewind, a failover would undo it.
+    const rewoundWallMs = rewoundWallMsOf(this.#results.lastFinding({ kind: 'rocketmq', set })?.value);
+    const hasNewRewind = rewoundWallMs > (before?.rewoundWallMs ?? 0);
     const changedMs =
-      hasNewMaster || hasNewBroker || before?.topics !== topics ? this.#nowMs() : before.changedMs;
+      hasNewMaster || hasNewBroker || hasNewRewind || before?.topics !== topics
+        ? this.#nowMs()
+        : before.changedMs;
+    // Once consumers have read on at a new master, a sample cannot tell whether that master had the rewind.
+    if (hasNewMaster && rewoundWallMs > 0)
+      void this.#results.refresh({ job: { kind: 'rocketmq', set }, nodes }, true);
     const reconcile = { kind: 'reconcile', set } as const;
     const last = this.#results.outcomeOf(reconcile);
     const found = last?.finding.ok && last.finding.value.kind === 'reconcile' ? last.finding.value : null;
-    const offsets = this.#offsetCopies(set, slaves);
+    const offsets = this.#offsetCopies(set, slaves, hasNewRewind);
     const hasNewOffsets = this.#nowMs() - offsets.grownMs < NEW_OFFSETS_MS;
     const isSettled =
       found !== null && !hasNewOffsets && found.problems.length + found.restoredTopics.length === 0;
@@ -166,7 +180,8 @@ export class BrokerSets implements Feature {
     if ((last?.ageMs ?? periodMs) >= periodMs)
       void this.#results.refresh({ job: reconcile, nodes }, hasNewMaster && before !== undefined);
 
-    return { master, topics, brokerIds, offsets, changedMs, firstMs: before?.firstMs ?? this.#nowMs() };
+    const firstMs = before?.firstMs ?? this.#nowMs();
+    return { master, topics, brokerIds, offsets, rewoundWallMs, changedMs, firstMs };
   }
 
   #alerts(

@@ -3,8 +3,9 @@
 import { reconcileSet } from '../brokers/rocketmq/reconcile.ts';
 import { connectorOf, runAtSet } from '../brokers/rocketmq/requests.ts';
 import { unreachable } from '../core/primitives/assert.ts';
-import type { GroupName } from '../core/primitives/identifiers.ts';
+import type { ClusterName, GroupName } from '../core/primitives/identifiers.ts';
 import { accepted } from '../core/primitives/refusal.ts';
+import { withFailureMeters } from '../core/topics/attempts.ts';
 import { GOVERNANCE_LIMITS } from '../core/topics/limits.ts';
 import type { Job, SampleJob } from '../core/topics/samples.ts';
 import { sampleJobOf } from '../core/topics/samples.ts';
@@ -24,6 +25,19 @@ async function sample(
       earlier: (other) => results().lastFinding(sampleJobOf(other)),
     }),
   );
+}
+
+async function listMembers({ node, results }: JobPorts, cluster: ClusterName): Promise<JobOutcome> {
+  const listed = await node.sessionMembers(cluster);
+  if (!listed.ok) return { finding: listed, restMs: 0 };
+  const members = withFailureMeters(
+    listed.value.members,
+    results().lastFinding({ kind: 'members', cluster }),
+  );
+  return {
+    finding: accepted({ kind: 'members', members }),
+    restMs: listed.value.sessions * GOVERNANCE_LIMITS.streams.restMsPerSession,
+  };
 }
 
 function reconcile(ports: JobPorts, set: GroupName): Promise<JobOutcome> {
@@ -53,15 +67,8 @@ export async function runJob(ports: JobPorts, job: Job): Promise<JobOutcome> {
     case 'topics':
     case 'rocketmq':
       return sample(ports, job);
-    case 'members': {
-      const listed = await ports.node.sessionMembers(job.cluster);
-      return listed.ok
-        ? {
-            finding: accepted({ kind: 'members', members: listed.value.members }),
-            restMs: listed.value.sessions * GOVERNANCE_LIMITS.streams.restMsPerSession,
-          }
-        : { finding: listed, restMs: 0 };
-    }
+    case 'members':
+      return listMembers(ports, job.cluster);
     case 'reconcile':
       return reconcile(ports, job.set);
     case 'queueChange':

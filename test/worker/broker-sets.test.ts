@@ -97,3 +97,12 @@ test("a group's first offset and a new slave do not wait a minute for the copy o
   world.slaves += 1;
   assert.equal(await reconciliationsIn(STOPPED, 25), 3);
 });
+
+test('a rewind starts the copy of offsets at once', async () => {
+  const { world, run } = leader();
+  await run(STOPPED, 15);
+  world.reconciliations = 0;
+  const rewind = { topic: 'orders', consumerGroup: 'billing', wallMs: 1, from: [], keptBy: [], lackedBy: [] };
+  await run({ ...STOPPED, rewinds: [rewind] }, 1);
+  assert.equal(world.reconciliations, 1);
+});

@@ -40,6 +40,7 @@ import {
   runAtSet,
   SYSTEM_GROUP,
 } from './requests.ts';
+import { followRewinds } from './rewinds.ts';
 import { settledOffsets } from './stored-messages.ts';
 import { readTraffic } from './traffic.ts';
 import { findVanished } from './vanished.ts';
@@ -432,6 +433,11 @@ class SetSampler {
     if (!info.ok) return null;
     const { subscriptionSet, mqTable, mqPopTable, statusTable } = info.value;
     const handlingMs = Math.max(0, ...Object.values(statusTable).map(({ consumeRT }) => consumeRT));
+    const attempts = Object.entries(statusTable).map(([topic, { consumeOKTPS, consumeFailedTPS }]) => ({
+      topic,
+      perSecond: consumeOKTPS + consumeFailedTPS,
+      failedPerSecond: consumeFailedTPS,
+    }));
     const held = new Map<string, { topic: string; group: SetTask['set']; queues: number[] }>();
     for (const [{ topic, brokerName, queueId }, { droped }] of mqTable) {
       if (droped) continue;
@@ -444,6 +450,7 @@ class SetSampler {
       held: mqPopTable.size > 0 ? null : [...held.values()],
       cachedMessages: mqTable.reduce((sum, [, { cachedMsgCount }]) => sum + cachedMsgCount, 0),
       ...(handlingMs > 0 ? { handlingMs } : {}),
+      ...(attempts.length > 0 ? { attempts } : {}),
     };
   }
 }
@@ -469,7 +476,7 @@ export const sampleSet = (
   holder: Holder,
   { countsOnly, earlier }: SampleOrder,
 ): Promise<Sampled> =>
-  runAtSet(host, groupName(holder.group), { writes: false }, async (master, task) => {
+  runAtSet(host, groupName(holder.group), { writes: false }, async (master, task, connect) => {
     const sampleOf = (group: string): Aged<SetSample> | null => {
       const found = earlier({ ...holder, group });
       return found?.value.kind === 'rocketmq' ? { value: found.value, ageMs: found.ageMs } : null;
@@ -480,5 +487,8 @@ export const sampleSet = (
     const sample = await new SetSampler(master, task, ports).sample();
     if (!sample.ok || before === null) return sample;
     const vanished = await findVanished(host, master, task, before.value, sample.value);
-    return vanished.ok ? accepted({ ...sample.value, vanished: vanished.value }) : vanished;
+    if (!vanished.ok) return vanished;
+    const { wallMs } = host.brokers.clock.now();
+    const rewinds = await followRewinds({ connect, task, wallMs }, before.value, sample.value);
+    return accepted({ ...sample.value, vanished: vanished.value, ...rewinds });
   });

@@ -9,8 +9,8 @@ import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import type { AdminConnection } from '../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
-import { allOffsetsSchema } from '../../rocketmq/wire/messages/admin.ts';
-import { askForEach, type Connect, readGroups, readTopics } from './requests.ts';
+import { brokerRoleSchema } from '../../rocketmq/wire/messages/admin.ts';
+import { askForEach, type Connect, readGroups, readOffsets, readTopics } from './requests.ts';
 
 export type CopyOrder = {
   readonly slaveAddress: string;
@@ -39,6 +39,7 @@ type Offset = {
  * to operators.
  */
 type Metadata = {
+  readonly address: string;
   readonly settings: ReadonlyMap<string, string>;
   readonly offsets: ReadonlyMap<string, Offset>;
   /**
@@ -54,7 +55,7 @@ async function readMetadata(broker: AdminConnection, permissionOfTopic?: string)
   const [topics, groups, all] = await Promise.all([
     readTopics(broker),
     readGroups(broker),
-    broker.read(allOffsetsSchema, { code: ADMIN_REQUEST.getAllConsumerOffsets }),
+    readOffsets(broker),
   ]);
   if (!topics.ok) return topics;
   if (!groups.ok) return groups;
@@ -80,6 +81,7 @@ async function readMetadata(broker: AdminConnection, permissionOfTopic?: string)
     }
   }
   return accepted({
+    address: broker.address,
     settings,
     offsets,
     permissionOfTopic,
@@ -87,29 +89,67 @@ async function readMetadata(broker: AdminConnection, permissionOfTopic?: string)
   });
 }
 
-/** Commits the offsets in which the slave is behind, and returns what it still lacks. */
-async function catchUp(slave: AdminConnection, wanted: Metadata): Promise<Result<readonly string[]>> {
+/** Whether the broker says that it is a master. One with a fixed role refuses the question, and never changes its role. */
+async function isMaster(broker: AdminConnection): Promise<boolean> {
+  const role = await broker.read(brokerRoleSchema, { code: ADMIN_REQUEST.getBrokerEpochCache });
+  return role.ok && role.value.brokerId === 0;
+}
+
+/**
+ * Returns the offsets to commit at the slave. The master is read again for that, because a slave may be ahead of an older
+ * reading through normal traffic, or behind it through a rewind. A slave that is ahead of a later reading has missed a
+ * rewind, or has kept offsets from its own time as master, and would make consumers skip messages.
+ */
+async function corrections(
+  connect: Connect,
+  wanted: Metadata,
+  held: Metadata,
+): Promise<(readonly [string, Offset])[]> {
+  const differing = [...wanted.offsets].filter(
+    ([name, { topic, consumerGroup, commitOffset }]) =>
+      held.settings.has(`topic ${topic}`) &&
+      held.settings.has(`group ${consumerGroup}`) &&
+      held.offsets.get(name)?.commitOffset !== commitOffset,
+  );
+  if (differing.length === 0) return [];
+  const later = await connect(wanted.address, readOffsets);
+  return differing.flatMap(([name, offset]) => {
+    const { topic, consumerGroup, queueId } = offset;
+    const atSlave = held.offsets.get(name)?.commitOffset ?? -1;
+    const atMaster = later.ok
+      ? later.value.offsetTable.get(`${topic}@${consumerGroup}`)?.get(queueId)
+      : undefined;
+    // Without a later reading, the slave gets only an offset that it lacks. Consumers could otherwise begin at the end.
+    if (atMaster === undefined) return atSlave === -1 ? [[name, offset] as const] : [];
+    // Consumers keep reading meanwhile, so an offset between the two readings counts as copied.
+    const isCopied = atSlave >= Math.min(offset.commitOffset, atMaster) && atSlave <= atMaster;
+    return isCopied ? [] : [[name, { ...offset, commitOffset: atMaster }] as const];
+  });
+}
+
+/** Gives the slave its master's offsets, and returns what it still lacks. */
+async function catchUp(
+  connect: Connect,
+  slave: AdminConnection,
+  wanted: Metadata,
+): Promise<Result<readonly string[]>> {
   const held = await readMetadata(slave, wanted.permissionOfTopic);
   if (!held.ok) return held;
-  const { settings, offsets } = held.value;
+  const { settings } = held.value;
   const lacking = [...wanted.settings].flatMap(([name, value]) => (settings.get(name) === value ? [] : name));
-  // Consumers keep reading meanwhile, so a higher offset counts as copied.
-  const behind = [...wanted.offsets].filter(
-    ([name, { topic, consumerGroup, commitOffset }]) =>
-      settings.has(`topic ${topic}`) &&
-      settings.has(`group ${consumerGroup}`) &&
-      (offsets.get(name)?.commitOffset ?? -1) < commitOffset,
-  );
-  const committed = await askForEach(behind, ([, fields]) =>
+  const commits = await corrections(connect, wanted, held.value);
+  // If the slave has been elected meanwhile, its offsets are the valid ones, and those of the deposed master are stale.
+  if (commits.length === 0 || (await isMaster(slave))) return accepted(lacking);
+  const committed = await askForEach(commits, ([, fields]) =>
     slave.ask({ code: ADMIN_REQUEST.updateConsumerOffset, fields }),
   );
-  return accepted(committed.ok ? lacking : [...lacking, ...behind.map(([name]) => name)]);
+  return accepted(committed.ok ? lacking : [...lacking, ...commits.map(([name]) => name)]);
 }
 
 /**
  * Copies offsets to slaves that cannot copy them themselves. Without them, a new master would let consumers
- * start at the end of their queues and skip the backlog. It does not wait for the slaves, because one that is
- * down must not delay a change at the master.
+ * start at the end of their queues and skip the backlog, or would undo a rewind. It does not wait for the slaves,
+ * because one that is down must not delay a change at the master.
  */
 export async function copyOffsetsForSlaves(
   connect: Connect,
@@ -118,7 +158,8 @@ export async function copyOffsetsForSlaves(
 ): Promise<void> {
   const wanted = slaveAddresses.length === 0 ? null : await readMetadata(master);
   if (wanted?.ok !== true || !wanted.value.hasPullOffsets) return;
-  for (const address of slaveAddresses) void connect(address, (slave) => catchUp(slave, wanted.value));
+  for (const address of slaveAddresses)
+    void connect(address, (slave) => catchUp(connect, slave, wanted.value));
 }
 
 /** Waits until the slave has what its master has now. */
@@ -129,7 +170,9 @@ export async function awaitCopy(
   const beganMs = performance.now();
   const wanted = await connect(masterAddress, (master) => readMetadata(master, permissionOfTopic));
   for (;;) {
-    const lacking = wanted.ok ? await connect(slaveAddress, (slave) => catchUp(slave, wanted.value)) : wanted;
+    const lacking = wanted.ok
+      ? await connect(slaveAddress, (slave) => catchUp(connect, slave, wanted.value))
+      : wanted;
     const waitedMs = performance.now() - beganMs;
     if (!lacking.ok) return { kind: 'silent', waitedMs };
     const [first, ...others] = lacking.value;

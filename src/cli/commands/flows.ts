@@ -9,6 +9,7 @@ import {
   isFault,
   isOldSample,
   rateText,
+  retriesText,
 } from '../../core/primitives/backlog-causes.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted, durationText } from '../../core/primitives/figure-text.ts';
@@ -160,6 +161,7 @@ function detailText(paint: Paint, flow: FlowDetailAnswer): string {
     ['speed', `${rateText(flow.writtenPerSecond)} written, ${rateText(flow.consumedPerSecond)} consumed`],
     ['cause', painted(paint, flow.cause, flow.causeText)],
     ['members', readersText(flow.members)],
+    ['retries', flow.retries === undefined ? 'not reported' : retriesText(flow.retries)],
     ['dead letters', String(flow.deadLetters)],
     ['history', historyText(paint, flow.history)],
     ['sampled', `${durationText(flow.sampledMsAgo)} ago`],

@@ -34,11 +34,11 @@ function WorstFlow({
   if (worst === undefined) return <>{UNKNOWN}</>;
   return (
     <>
-      <CauseState cause={cause} lacksGrant={worst.lacksGrant} lostIdc={worst.lostIdc} />
+      <CauseState {...worst} />
       {cause !== 'none' && (
         <span class="muted small block">
-          <a href={flowLink(worst)}>{worst.consumerGroup}</a> is {numberText(worst.backlog)} behind in{' '}
-          {worst.topic}
+          <a href={flowLink(worst)}>{worst.consumerGroup}</a>{' '}
+          {worst.isRetrying ? 'retries' : `is ${numberText(worst.backlog)} behind`} in {worst.topic}
         </span>
       )}
     </>

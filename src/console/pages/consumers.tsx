@@ -1,7 +1,7 @@
 /** The consumer pages: all flows with the worst first, and one flow with its readers, its history and its cause. */
 import type { FlowDetailAnswer } from '../../contract/flows.ts';
 import type { PulseFrame } from '../../contract/pulse.ts';
-import { CAUSES } from '../../core/primitives/backlog-causes.ts';
+import { CAUSES, failedShareText } from '../../core/primitives/backlog-causes.ts';
 import { deadLettersLink, type FlowName, topicLinkOf } from '../../reports/places.ts';
 import { CAUSE_TONES } from '../flows.ts';
 import { idcNamesOf } from '../groups.ts';
@@ -9,7 +9,7 @@ import { LIVE } from '../limits.ts';
 import { openDialog } from '../navigation.ts';
 import { ActionButton } from '../parts/action.tsx';
 import { BacklogPlot } from '../parts/backlog-plot.tsx';
-import { Callout, Card, Figures, GroupLink, Loaded, PageHead, Table } from '../parts/basics.tsx';
+import { Callout, Card, type Figure, Figures, GroupLink, Loaded, PageHead, Table } from '../parts/basics.tsx';
 import { ConsumerDetailCards } from '../parts/details.tsx';
 import { chosenFilters, Filters, isFiltered, PagedTable } from '../parts/filters.tsx';
 import { Pause, Pauses, Reposition } from '../parts/flow-actions.tsx';
@@ -38,6 +38,19 @@ export function Consumers() {
   );
 }
 
+function retryFigures({ retries }: FlowDetailAnswer): Figure[] {
+  if (retries === undefined) return [['Failed attempts', UNKNOWN, 'not reported']];
+  const { failedPerSecond, failedShare, due, oldestAgeMs } = retries;
+  const failed: Figure = [
+    'Failed attempts',
+    perSecondText(failedPerSecond),
+    failedShare ? failedShareText(failedShare) : undefined,
+  ];
+  if (due === null) return [failed];
+  const age = oldestAgeMs ? `the oldest for ${spanText(oldestAgeMs)}` : undefined;
+  return [failed, ['Retries due', numberText(due), age]];
+}
+
 function FlowFigures({ flow }: { readonly flow: FlowDetailAnswer }) {
   const zeroNote = flow.backlog > 0 && flow.timeToZeroMs === null ? 'it is not shrinking' : undefined;
   return (
@@ -48,6 +61,7 @@ function FlowFigures({ flow }: { readonly flow: FlowDetailAnswer }) {
         ['Written', perSecondText(flow.writtenPerSecond)],
         ['Consumed', perSecondText(flow.consumedPerSecond)],
         ['Time to zero', spanText(flow.timeToZeroMs), flow.cause === 'none' ? undefined : zeroNote],
+        ...retryFigures(flow),
         [
           'Dead letters',
           numberText(flow.deadLetters),

@@ -1,6 +1,6 @@
 /** Plots a flow's backlog over the last hour. Behind it, a band with a name marks each period that had a cause. */
 import type { FlowDetailAnswer } from '../../contract/flows.ts';
-import { CAUSE_WORDS } from '../../core/primitives/backlog-causes.ts';
+import { causeWords } from '../../core/primitives/backlog-causes.ts';
 import { bandsOf, CAUSE_TONES } from '../flows.ts';
 import { numberText, spanText } from '../words.ts';
 import { Empty, percent } from './basics.tsx';
@@ -17,10 +17,11 @@ export function BacklogPlot({
   readonly onPick: (wallMs: number) => void;
 }) {
   if (flow.history.length === 0) return <Empty>The plot begins with the next sample.</Empty>;
-  const points = [...flow.history, { ...flow, agoMs: 0 }].map(({ agoMs, backlog, cause }) => ({
+  const points = [...flow.history, { ...flow, agoMs: 0 }].map(({ agoMs, backlog, cause, isRetrying }) => ({
     agoMs,
     value: backlog,
     cause,
+    isRetrying,
   }));
   const peak = numberText(Math.max(...points.map(({ value }) => value)));
   const bands = bandsOf(points).filter(({ cause }) => cause !== 'none');
@@ -33,24 +34,24 @@ export function BacklogPlot({
         caption={(pointed) =>
           pointed === undefined
             ? `Messages that are not acknowledged. The peak is ${peak}. Pick a time to rewind or skip to it.`
-            : `${numberText(pointed.value)} at ${clockText(pointed.agoMs)}: ${CAUSE_WORDS[pointed.cause]}`
+            : `${numberText(pointed.value)} at ${clockText(pointed.agoMs)}: ${causeWords(pointed)}`
         }
         background={(xOf) =>
-          bands.map(({ cause, fromAgoMs, toAgoMs }, at) => (
+          bands.map(({ cause, isRetrying, fromAgoMs, toAgoMs }, at) => (
             <div
               key={at}
               class={`band ${CAUSE_TONES[cause]}`}
               style={{ left: percent(xOf(fromAgoMs)), right: percent(1 - xOf(toAgoMs)) }}
             >
-              <span>{CAUSE_WORDS[cause]}</span>
+              <span>{causeWords({ cause, isRetrying })}</span>
             </div>
           ))
         }
       />
       <ul class="legend" aria-label="The latest causes">
-        {bands.slice(-LISTED_BANDS).map(({ cause, fromAgoMs, toAgoMs }, at) => (
+        {bands.slice(-LISTED_BANDS).map(({ cause, isRetrying, fromAgoMs, toAgoMs }, at) => (
           <li key={at}>
-            <CauseState cause={cause} />
+            <CauseState cause={cause} isRetrying={isRetrying} />
             {toAgoMs === fromAgoMs ? 'just now' : `for ${spanText(fromAgoMs - toAgoMs)}`}
           </li>
         ))}

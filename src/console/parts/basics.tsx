@@ -137,7 +137,7 @@ export const Facts = ({ facts, isStacked = false }: FactList) => (
   </dl>
 );
 
-type Figure = readonly [name: string, value: ComponentChildren, note?: ComponentChildren];
+export type Figure = readonly [name: string, value: ComponentChildren, note?: ComponentChildren];
 
 export const Figures = ({ figures }: { readonly figures: readonly Figure[] }) => (
   <dl class="figures">

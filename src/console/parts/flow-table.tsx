@@ -32,6 +32,7 @@ type Figures = Pick<
   | 'cause'
   | 'lacksGrant'
   | 'lostIdc'
+  | 'isRetrying'
   | 'backlog'
   | 'oldestAgeMs'
   | 'writtenPerSecond'
@@ -40,7 +41,7 @@ type Figures = Pick<
 >;
 
 export const figureCells = (figures: Figures) => [
-  <CauseState cause={figures.cause} lacksGrant={figures.lacksGrant} lostIdc={figures.lostIdc} />,
+  <CauseState {...figures} />,
   numberText(figures.backlog),
   spanText(figures.oldestAgeMs),
   perSecondText(figures.writtenPerSecond),

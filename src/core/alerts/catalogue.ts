@@ -562,6 +562,16 @@ export const ALERTS = {
     page: 'guides/backlogs.md#the-sampler',
     recheckMs: SAMPLING_MS,
   },
+  rewindUndone: {
+    severity: 'warning',
+    subjects: ['consumerGroup'],
+    meaning:
+      "A RocketMQ master was replaced in the last 10 minutes, before a consumer group's rewind had reached its successor",
+    remedy:
+      'Repeat the rewind with `pollux consumer-group rewind`, which also moves the offsets at the slaves.',
+    page: 'guides/backlogs.md#lost-messages',
+    recheckMs: SAMPLING_MS,
+  },
   offsetBeyondEnd: {
     severity: 'critical',
     impact: 'Consumers miss new messages',

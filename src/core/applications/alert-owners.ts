@@ -14,6 +14,7 @@ const ALSO_FOR_OWNERS: ReadonlySet<string> = new Set<AlertName>([
   'messagesDropped',
   'messagesVanished',
   'offsetBeyondEnd',
+  'rewindUndone',
   'topicNotAsDeclared',
   'topicNotClosed',
   'topicNotOpen',

@@ -122,6 +122,8 @@ export const GOVERNANCE_LIMITS = {
    * known.
    */
   restoreWithinMs: 600_000,
+  /** The rewinds that the samples of one broker set follow. The oldest is dropped first. */
+  rewindsPerSet: 200,
   problemsNamed: 5,
   /** How often the leader looks for names that collide at a broker, and for how many it raises an alert. */
   collisionsEveryMs: 30_000,

@@ -39,6 +39,20 @@ export type QueuePosition = {
   readonly fault?: OffsetFault | undefined;
 };
 
+/** The recent calls of a consumer group's handlers, for first deliveries and for retries. */
+export type AttemptRates = { readonly perSecond: number; readonly failedPerSecond: number };
+
+/** A RocketMQ master's retry topics for one consumer group. A failed message enters them when its retry is due. */
+export type RetryQueue = {
+  /** Counts all retries that have ever become due. */
+  readonly written: number;
+  /** Counts all messages that the group has ever acknowledged on this master, in any topic and including retries. */
+  readonly done: number;
+  /** The retries that are due, and that the group has not acknowledged. */
+  readonly backlog: number;
+  readonly oldestAgeMs: number | null;
+};
+
 export type ConsumerReading = {
   readonly consumerGroup: string;
   /**
@@ -67,11 +81,10 @@ export type ConsumerReading = {
   readonly allDeadLetters?: number;
   /** The leases by which the group's members hold their queues. Only Redis Streams have leases. */
   readonly leases?: readonly Lease[] | undefined;
-  /**
-   * On RocketMQ, the backlog of the group's retry topic on this master. It appears only in the reading of the group's
-   * first topic.
-   */
-  readonly retries?: number;
+  /** What the members report about this topic on all masters together. Absent if no member reports its attempts. */
+  readonly attempts?: AttemptRates | undefined;
+  /** The topics of a group share one retry topic, so it appears with each of them. */
+  readonly retryQueue?: RetryQueue | undefined;
   readonly queues: readonly QueuePosition[];
 };
 
@@ -116,6 +129,8 @@ export type Reading = {
    * brokers whose topics have no `incarnation`.
    */
   readonly vanished?: readonly Vanished[] | undefined;
+  /** The rewinds that a recent change of master has undone. Only RocketMQ keeps offsets apart from its replicated log. */
+  readonly undoneRewinds?: readonly Vanished[] | undefined;
 };
 
 /** A master that carries topics. `problem` says why its last sample failed, and is null if it succeeded. */

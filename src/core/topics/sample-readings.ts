@@ -9,6 +9,7 @@ import { pushTo } from '../routing/allocate.ts';
 import { popRetryTopics, RETRY_PREFIX } from '../state/rocketmq/topic-queries.ts';
 import { isWhollyPaused } from '../state/tier/consumer-groups.ts';
 import { markOf } from '../streams/client-ids.ts';
+import { attemptsOfReport, attemptsOfSessions, totalAttempts } from './attempts.ts';
 import type { Declaration, GroupPart, JoinedGroup, Member } from './consumer-groups.ts';
 import { joinGroups } from './consumer-groups.ts';
 import { mostOf } from './flows/meter.ts';
@@ -18,6 +19,7 @@ import type {
   QueuePosition,
   Reader,
   Reading,
+  RetryQueue,
   SampledHolder,
   TopicReading,
 } from './readings.ts';
@@ -109,6 +111,7 @@ function queuesConsumer(
     isPaused: bindsAllMembers(name, [...listed, ...others], known),
     deadLetters,
     leases,
+    attempts: totalAttempts(attemptsOfSessions(listed, topic)),
     queues,
   };
 }
@@ -160,6 +163,19 @@ function setPositions(
   });
 }
 
+/** Joins the group's own retry topic with the retry topics that its POP consumers have for `topic`. */
+function retryQueueOf({ name, topics }: GroupPart, topic: string): RetryQueue | undefined {
+  const names = [RETRY_PREFIX + name, ...popRetryTopics(name, topic)];
+  const retries = topics.flatMap((one) => (names.includes(one.topic) ? one.queues : []));
+  if (retries.length === 0) return undefined;
+  return {
+    written: sum(retries.map(({ end }) => end)),
+    done: sum(topics.flatMap(({ queues }) => queues.map(({ end, behind }) => end - behind))),
+    backlog: sum(retries.map(({ behind }) => behind)),
+    oldestAgeMs: mostOf(retries, (one) => one.oldestAgeMs),
+  };
+}
+
 /** Looks up what is known about a cluster's consumers. If `cluster` is undefined, the sampled holder's cluster is used. */
 type KnownOf = (cluster: string | undefined) => KnownConsumers;
 
@@ -180,11 +196,6 @@ function setConsumers(
     const { deadLetters, sdkCluster } = part;
     const isProxied = sdkCluster !== undefined;
     const known = knownOf(sdkCluster);
-    const retries = sum(
-      part.topics
-        .flatMap(({ topic, queues }) => (topic.startsWith(RETRY_PREFIX) ? queues : []))
-        .map(({ behind }) => behind),
-    );
     const topics = part.topics.filter(({ topic }) => isWanted(topic)).sort(byText(({ topic }) => topic));
     const listed = (isProxied && known.sessions?.get(group.name)) || [];
     const members = [
@@ -204,8 +215,13 @@ function setConsumers(
         // commit.
         commitsInBatches: part.isPulling && part.members.length > 0,
         isPaused,
-        ...(at === 0 ? { deadLetters, retries } : { deadLetters: 0 }),
+        deadLetters: at === 0 ? deadLetters : 0,
         allDeadLetters: deadLetters,
+        attempts: totalAttempts([
+          ...group.members.flatMap(({ report }) => attemptsOfReport(report, read.topic)),
+          ...attemptsOfSessions(listed, read.topic),
+        ]),
+        retryQueue: retryQueueOf(part, read.topic),
         queues: setPositions(group, part, read),
       });
   }
@@ -288,6 +304,7 @@ export function readerOfSamples(
           ...head,
           topics: setTopics(value, groupsOf(cluster), (other = cluster) => knownOf(other), isWanted),
           vanished: wanted(value.vanished),
+          undoneRewinds: wanted(value.undoneRewinds),
         }
       : { ...head, topics: queuesTopics(group, wanted(value.topics), knownOf(cluster)) };
   };

@@ -170,6 +170,10 @@ const membersSampleSchema = z.object({
       isPaused: z.boolean(),
       topics: z.array(z.string()).optional(),
       held: z.array(z.object({ topic: z.string(), group: z.string(), queues: z.array(z.number()) })),
+      /** The rate at which the member's handler succeeds. Nodes of 0.4.0 leave this out. */
+      succeededPerSecond: z.number().optional(),
+      /** Set once the handler has failed. `total` counts from the start of `session`, and `meter` has its recent growth. */
+      failures: z.object({ session: z.string(), total: z.number(), meter: z.array(z.number()) }).optional(),
     }),
   ),
 });
@@ -188,6 +192,10 @@ const memberReportSchema = z.object({
   cachedMessages: z.number(),
   /** The mean time that the consumer's handler takes for a message, in its slowest topic. */
   handlingMs: z.number().optional(),
+  /** The handler's calls in the last minute, by topic. RocketMQ counts the calls for retries under the retry topic. */
+  attempts: z
+    .array(z.object({ topic: z.string(), perSecond: z.number(), failedPerSecond: z.number() }))
+    .optional(),
 });
 export type MemberReport = Replicated<typeof memberReportSchema>;
 
@@ -252,7 +260,10 @@ const topicTrafficSchema = z.object({
 });
 export type TopicTraffic = Replicated<typeof topicTrafficSchema>;
 
-/** Unread messages that went with their topic. `wallMs` is the time of the sample that first missed them. */
+/**
+ * Messages that a consumer group will not get, because they went with their topic, or because its rewind was undone. `wallMs` is
+ * the time of the sample that first missed them.
+ */
 const vanishedSchema = z.object({
   topic: z.string(),
   consumerGroup: z.string(),
@@ -260,6 +271,21 @@ const vanishedSchema = z.object({
   wallMs: z.number(),
 });
 export type Vanished = Replicated<typeof vanishedSchema>;
+
+/** A rewind, by any tool, whose messages the consumer group has not all read again. */
+const rewindSchema = z.object({
+  topic: z.string(),
+  consumerGroup: z.string(),
+  /** The time of the sample that first showed the rewind. */
+  wallMs: z.number(),
+  /** The committed offsets before the rewind. */
+  from: z.array(z.object({ queue: z.number(), offset: z.number() })),
+  /** The addresses of the brokers that are known to keep the rewind if they are elected. */
+  keptBy: z.array(z.string()),
+  /** The slaves that lacked the rewind at the last sample. `total` is the sum of their offsets in the queues of `from`. */
+  lackedBy: z.array(z.object({ address: z.string(), total: z.number() })),
+});
+export type Rewind = Replicated<typeof rewindSchema>;
 
 const setSampleSchema = z.object({
   kind: z.literal('rocketmq'),
@@ -269,6 +295,8 @@ const setSampleSchema = z.object({
   topics: z.array(z.object({ topic: z.string(), messages: z.number(), heldQueues: z.number().optional() })),
   failed: failedSchema,
   vanished: z.array(vanishedSchema).optional(),
+  rewinds: z.array(rewindSchema).optional(),
+  undoneRewinds: z.array(vanishedSchema).optional(),
   producers: z.array(z.object({ ...clientShape, producerGroup: z.string(), address: z.string().optional() })),
   groups: z.array(groupSchema),
   master: z.string().optional(),

@@ -59,6 +59,10 @@ export class AdminConnection {
     this.#connection = connection;
   }
 
+  get address(): string {
+    return this.#target.address;
+  }
+
   /** Runs `work` on a new connection, and closes it. */
   static async use<Value>(
     target: AdminTarget,

@@ -186,10 +186,20 @@ export const samplingCalls = (side: NodeSide): SamplingCalls & Pick<HostCalls, '
     const list = reply.value.kind === 'clientList' ? reply.value.list : null;
     if (list === null || !list.isComplete || list.leftOff > 0)
       return refused('stale', `The leader has no complete list of the clients of cluster ${cluster}.`);
-    const members = list.clients.flatMap(({ idc, topics, consumer }) => {
+    const members = list.clients.flatMap(({ idc, topics, consumer, session, measures, perSecond }) => {
       if (consumer === null) return [];
       const { consumerGroup, member, isPaused, held } = consumer;
-      return { consumerGroup, member, idc, isPaused, topics, held };
+      const total = measures?.failed ?? 0;
+      return {
+        consumerGroup,
+        member,
+        idc,
+        isPaused,
+        topics,
+        held,
+        ...(perSecond !== null && { succeededPerSecond: perSecond }),
+        ...(session !== null && total > 0 && { failures: { session, total, meter: [] } }),
+      };
     });
     return accepted({ members, sessions: list.clients.length });
   },

@@ -93,11 +93,15 @@ export class AdminBroker {
   writtenAfterConsumeStats = 0;
   /** Of all members, as a broker words them. */
   memberTraits: { readonly consumeType?: string; readonly messageModel?: string } = {};
+  /** The statistics in each member's report, by topic. */
+  statusTable: Record<string, Record<string, number>> = {};
   useServerSideResetOffset = true;
   minInSyncReplicas = 1;
   transactionTimeOut = '6000';
   /** As release 5.5.0 has. */
   hasPullOffsets = false;
+  /** It says that it is a master when it is asked for its epochs. Otherwise it refuses that question. */
+  isElected = false;
 
   private constructor(name: string, server: ScriptedBroker) {
     this.name = name;
@@ -149,6 +153,8 @@ export class AdminBroker {
           offset: extent?.[request.code === ADMIN_REQUEST.getMinOffset ? 'minOffset' : 'maxOffset'] ?? 0,
         });
       }
+      case ADMIN_REQUEST.getBrokerEpochCache:
+        return this.isElected ? ok({ brokerId: 0 }) : { code: RESPONSE.requestCodeNotSupported };
       case ADMIN_REQUEST.getAllDelayOffsets:
         return ok(`{"offsetTable":{1:${this.delayed.delivered}}}`);
       case ADMIN_REQUEST.getTimerMetrics:
@@ -250,7 +256,9 @@ export class AdminBroker {
         const holds = consumers.find((one) => one.clientId === clientId)?.holds;
         const held = byQueue(holds?.map((set) => [queueOf('orders', set), {}]) ?? []);
         return holds
-          ? ok(`{"mqTable":${held},"subscriptionSet":[{"topic":"orders"}]}`)
+          ? ok(
+              `{"mqTable":${held},"subscriptionSet":[{"topic":"orders"}],"statusTable":${JSON.stringify(this.statusTable)}}`,
+            )
           : { code: RESPONSE.systemError };
       }
       case ADMIN_REQUEST.getRuntimeInfo:

@@ -135,7 +135,7 @@ test("the wait for a slave's copy ends once it has the master's topics, groups a
   for (const change of [
     (broker: typeof master) => broker.topics.set('late', PLAIN),
     (broker: typeof master) => broker.groups.set('billing', {}),
-    (broker: typeof master) => broker.offsets.set('orders@billing', broker === master ? 7 : 8),
+    (broker: typeof master) => broker.offsets.set('orders@billing', 7),
   ]) {
     change(master);
     const before = looks();
@@ -148,7 +148,7 @@ test("the wait for a slave's copy ends once it has the master's topics, groups a
   assert.equal((await awaitCopy()).kind, 'silent');
 });
 
-test('a planned move commits the offsets that the slave lacks, but none of a deleted topic', async (t) => {
+test('a planned move commits missing and rewound offsets at the slave, but none of a deleted topic', async (t) => {
   const { master, slave, port } = await twoSets(t);
   for (const { groups } of [master, slave]) groups.set('billing', {}).set('audit', {});
   master.offsets.set('orders@billing', 7).set('orders@audit', 3).set('deleted@billing', 9);
@@ -159,7 +159,7 @@ test('a planned move commits the offsets that the slave lacks, but none of a del
       kind: 'acknowledged',
     },
   );
-  assert.deepEqual(Object.fromEntries(slave.offsets), { 'orders@audit': 4, 'orders@billing': 7 });
+  assert.deepEqual(Object.fromEntries(slave.offsets), { 'orders@audit': 3, 'orders@billing': 7 });
 });
 
 test('slaves get the offsets unasked only from a master whose offsets they cannot copy', async (t) => {

@@ -47,7 +47,8 @@ const takenSchema = z.object({ taken: z.int(), last: z.string() });
 export type Membership = {
   readonly group: string;
   readonly topic: string;
-  readonly style: 'together' | 'orderly' | 'pop';
+  /** `failsOnce` fails the first delivery of each message. */
+  readonly style: 'together' | 'orderly' | 'pop' | 'failsOnce';
   /** `circle` is RocketMQ's AVG_BY_CIRCLE. */
   readonly allocation: 'stock' | 'circle' | 'library';
   /** `default` keeps RocketMQ's periods for routes and heartbeats, whatever the agent's properties say. */

@@ -12,6 +12,7 @@ import { NEAR_SHORT_ROW } from './rows/near.ts';
 import { NEW_TIER_ROW } from './rows/new-tier.ts';
 import { PROBED_GAPS_ROW } from './rows/probed-gaps.ts';
 import { QUEUE_CHANGE_ROW } from './rows/queue-changes.ts';
+import { REDELIVERY_ROWS } from './rows/redelivery.ts';
 import { REGISTRATION_ROWS } from './rows/registrations.ts';
 import { REPLACED_MASTER_ROWS } from './rows/replaced-master.ts';
 import { RESTARTS_ROW } from './rows/restarts.ts';
@@ -36,6 +37,7 @@ const rows = [
   ...CONTROLLER_ROWS,
   ...EPOCH_ROWS,
   ...REPLACED_MASTER_ROWS,
+  ...REDELIVERY_ROWS,
 ];
 
 /** The cases that run without `--long`: one for each way of running RocketMQ that the README names. */

@@ -129,6 +129,19 @@ describe('a reading of Streams', () => {
     assert.equal((await next()).consumers[0]?.members, null);
   });
 
+  it("has the failed attempts that the SDK's members report", async (t) => {
+    const { a, next, sessions } = await streams(t);
+    await fill(a, queue(0), 1);
+    await readUpTo(a, queue(0), 'billing', 0);
+    const consumer = { consumerGroup: 'billing', member: 'one', isPaused: false, held: [] };
+    const measures = { failed: 1_000 };
+    const client = { idc: null, topics: ['orders'], session: 's', perSecond: 5, measures, consumer };
+    sessions.clients.push(client as unknown as ClientRow);
+    await next();
+    measures.failed += 100;
+    assert.deepEqual((await next()).consumers[0]?.attempts, { perSecond: 10, failedPerSecond: 5 });
+  });
+
   it('shows the key of a hot queue, the size of messages and overdue delayed messages', async (t) => {
     const { a, next } = await streams(t);
     await a.eval(SCHEDULE_SCRIPT, 1, delayedKey('default'), 5_000, queue(0), 'id', 1);
@@ -234,6 +247,7 @@ describe('a reading of RocketMQ', () => {
       broker.groups.set('billing', {});
       broker.offsets.set('orders@billing', 4);
       broker.consumers.set('billing', [{ clientId: 'one', holds: [BROKER_A] }]);
+      broker.statusTable = { orders: { consumeOKTPS: 1, consumeFailedTPS: 2 } };
     }
     const members = [{ member: 'one', idc: null }];
     const { queues, consumers } = await next();
@@ -247,7 +261,8 @@ describe('a reading of RocketMQ', () => {
         deadLetters: 3,
         allDeadLetters: 3,
         commitsInBatches: false,
-        retries: 2,
+        attempts: { perSecond: 3, failedPerSecond: 2 },
+        retryQueue: { written: 2, done: 4, backlog: 2, oldestAgeMs: 90_000 },
         queues: [
           {
             queue: 0,

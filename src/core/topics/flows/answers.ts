@@ -25,11 +25,12 @@ const sampled = ({ kind, oldestAtMs }: Sampling, nowMs: number) =>
   ({ kind, sampledMsAgo: Math.max(0, Math.round(nowMs - oldestAtMs)) }) as const;
 
 function flowRow(flow: Flow, owner: Owner, nowMs: number): FlowRow {
-  const { cluster, topic, consumerGroup, figures, deadLetters } = flow;
+  const { cluster, topic, consumerGroup, figures, deadLetters, retries } = flow;
   const explained = {
     ...figures,
     causeText: causeText(flow),
     deadLetters,
+    ...(retries !== undefined && { retries }),
     ...(flow.lacksGrant && { lacksGrant: true }),
   };
   return { cluster, topic, consumerGroup, ...owner, ...sampled(flow, nowMs), ...explained };

@@ -1,5 +1,12 @@
 /** Finds why a consumer group is behind, in one queue and in several together, and says it in a sentence. */
-import { type Cause, causeWords, rateText, worstCause } from '../../primitives/backlog-causes.ts';
+import {
+  type Cause,
+  causeWords,
+  type Retries,
+  rateText,
+  retriesText,
+  worstCause,
+} from '../../primitives/backlog-causes.ts';
 import { counted, durationText, runsText } from '../../primitives/figure-text.ts';
 import { firstNames } from '../../primitives/lists.ts';
 import { pushTo } from '../../routing/allocate.ts';
@@ -8,6 +15,7 @@ import type { Reader, Reading } from '../readings.ts';
 import { FLOW_LIMITS } from './limits.ts';
 import { type ConsumerTrack, hasAdvanced, type PositionTrack } from './master-track.ts';
 import { mostOf, sumOf } from './meter.ts';
+import { hasRetryTrouble } from './retries.ts';
 import type { Figures, QueuePlace } from './views.ts';
 
 type Speeds = Pick<Figures, 'backlog' | 'writtenPerSecond' | 'consumedPerSecond'>;
@@ -118,6 +126,7 @@ export function queuesText(queues: readonly QueuePlace[]): string {
 type Explained = {
   readonly lacksGrant?: boolean;
   readonly lostIdcText?: string;
+  readonly retries: Retries | undefined;
   readonly figures: Figures;
   readonly queues: readonly FlowQueue[];
   readonly members: readonly Reader[] | null;
@@ -146,6 +155,8 @@ function evidenceOf({ figures, queues, members, lacksGrant }: Explained): string
       return stallText(concerned);
     }
     case 'slow':
+      // The queues of a flow that is slow only by its retries keep up, so their speeds prove nothing.
+      if (figures.isRetrying && concerned.length === 0) return null;
       return concerned.length > 0 && concerned.length < queues.length
         ? `${speeds}; behind in ${queuesText(concerned)}`
         : speeds;
@@ -164,7 +175,9 @@ function evidenceOf({ figures, queues, members, lacksGrant }: Explained): string
 /** The cause in words, followed by its evidence in parentheses. */
 export function causeText(flow: Explained): string {
   const words = causeWords({ ...flow.figures, lacksGrant: flow.lacksGrant });
-  const evidence = evidenceOf(flow);
-  const loss = flow.lostIdcText === undefined ? '' : `; ${flow.lostIdcText}`;
-  return evidence === null ? words : `${words} (${evidence}${loss})`;
+  const { retries, lostIdcText } = flow;
+  const ofQueues = evidenceOf(flow);
+  const ofRetries = retries !== undefined && hasRetryTrouble(retries) ? retriesText(retries) : null;
+  if (ofQueues === null && ofRetries === null) return words;
+  return `${words} (${[ofQueues, ofRetries, lostIdcText].filter(Boolean).join('; ')})`;
 }

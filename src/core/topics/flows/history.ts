@@ -62,24 +62,28 @@ class Ring {
  * consumption rate and the backlog's cause.
  */
 const FLOW_FIELDS = 5;
+/** A cause is stored as its position in `CAUSES`. This code stands for `slow` with `isRetrying`. */
+const RETRYING = CAUSES.length;
 
 export class FlowHistory extends Ring {
   constructor() {
     super(FLOW_FIELDS);
   }
 
-  record({ backlog, oldestAgeMs, writtenPerSecond, consumedPerSecond, cause }: Figures, nowMs: number): void {
-    this.put([backlog, oldestAgeMs, writtenPerSecond, consumedPerSecond, CAUSES.indexOf(cause)], nowMs);
+  record(figures: Figures, nowMs: number): void {
+    const { backlog, oldestAgeMs, writtenPerSecond, consumedPerSecond, cause, isRetrying } = figures;
+    const code = isRetrying ? RETRYING : CAUSES.indexOf(cause);
+    this.put([backlog, oldestAgeMs, writtenPerSecond, consumedPerSecond, code], nowMs);
   }
 
   /** Returns the recorded points of the flow's history, the oldest first. */
   points(nowMs: number): HistoryPoint[] {
-    return this.steps(nowMs).flatMap(({ agoMs, values }) => {
+    return this.steps(nowMs).flatMap(({ agoMs, values }): HistoryPoint | [] => {
       const [backlog, oldestAgeMs = null, writtenPerSecond = null, consumedPerSecond = null, code] = values;
+      const point = { agoMs, backlog: backlog ?? 0, oldestAgeMs, writtenPerSecond, consumedPerSecond };
+      if (code === RETRYING) return { ...point, cause: 'slow', isRetrying: true };
       const cause = CAUSES[code ?? -1];
-      return cause === undefined
-        ? []
-        : { agoMs, backlog: backlog ?? 0, oldestAgeMs, writtenPerSecond, consumedPerSecond, cause };
+      return cause === undefined ? [] : { ...point, cause };
     });
   }
 }

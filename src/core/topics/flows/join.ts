@@ -1,11 +1,13 @@
 /** Joins what each master shows of a topic or a flow into one picture. */
 
+import type { Retries } from '../../primitives/backlog-causes.ts';
 import { byText } from '../../primitives/lists.ts';
 import { pushTo } from '../../routing/allocate.ts';
 import type { Reader, Reading } from '../readings.ts';
 import { drainMsOf, type FlowQueue, queueCause, totalOf, withBusyReaders } from './causes.ts';
 import type { ConsumerTrack, MasterTrack, TopicTrack } from './master-track.ts';
 import { leastOf, mostOf, NO_METER, rateOf, sumOf } from './meter.ts';
+import { retriesOf, withRetries } from './retries.ts';
 import type { Figures, FlowName, QueuePlace, TopicName, TopicRate } from './views.ts';
 
 /** `isMissing`: the last sample of the master failed or is outdated. */
@@ -32,6 +34,8 @@ export type Flow = FlowName &
     readonly namesakes: number;
     readonly isPaused: boolean;
     readonly deadLetters: number;
+    /** Undefined if neither the members nor the brokers say anything about failed attempts. */
+    readonly retries: Retries | undefined;
     /** How long the group has acknowledged nothing in any queue while messages waited. */
     readonly idleMs: number;
     readonly lacksGrant?: boolean;
@@ -114,6 +118,7 @@ function joinFlow(name: FlowName, parts: readonly FlowPart[]): Flow {
   const sampling = samplingOf(parts, ({ consumer }) => consumer.atMs);
   const sinceReadMs = sampling.newestAtMs - (mostOf(consumers, (one) => one.readAtMs) ?? -Infinity);
   const present = parts.filter(({ isMissing }) => !isMissing);
+  const retries = retriesOf(present.map(({ consumer }) => consumer));
   return {
     cluster: name.cluster,
     topic: name.topic,
@@ -126,7 +131,8 @@ function joinFlow(name: FlowName, parts: readonly FlowPart[]): Flow {
       [sampling.disturbedAtMs, ...consumers.flatMap((one) => [one.pausedAtMs, one.rewoundAtMs])],
       (atMs) => atMs,
     ),
-    figures: totalOf(queues),
+    figures: withRetries(totalOf(queues), retries),
+    retries,
     queues,
     members: membersOf(parts),
     namesakes: mostOf(present, ({ consumer }) => consumer.namesakes ?? 0) ?? 0,

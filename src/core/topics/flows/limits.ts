@@ -26,6 +26,11 @@ export const FLOW_LIMITS = {
   lossMs: 600_000,
   /** A stall that began up to this long before the alert `idcLost` can be a consequence of that loss. */
   beforeIdcLostMs: 30_000,
+  /**
+   * Retries are a flow's cause if this share of its attempts fails, or if a due retry is unread for this long. A new RocketMQ
+   * consumer may need 50 s to find its retry topic.
+   */
+  retries: { failedShare: 0.1, unreadMs: 60_000 },
   /** A backlog shrinks only if consumption exceeds production by this factor. Less is noise of sampling. */
   shrinkingRatio: 1.05,
   byKind: {

@@ -9,7 +9,12 @@ import { queuesText } from './causes.ts';
 import type { Flow } from './join.ts';
 import type { Loss } from './master-track.ts';
 
-export const LOSS_ALERTS = ['offsetBeyondEnd', 'messagesDropped', 'messagesVanished'] as const;
+export const LOSS_ALERTS = [
+  'offsetBeyondEnd',
+  'messagesDropped',
+  'messagesVanished',
+  'rewindUndone',
+] as const;
 
 function messageOf(name: Loss['name'], flow: Flow, queues: Flow['queues']): string {
   const { cluster, topic, consumerGroup } = flow;
@@ -63,4 +68,20 @@ export const vanishedAlerts = ({
       consumerGroup,
     },
     message: `Topic ${topic} was deleted or emptied on ${group} with ${counted(messages, 'message')} that consumer group ${consumerGroup} had not acknowledged at the last sample. Look for a forced removal in \`pollux history\`, or for \`mqadmin deleteTopic\`.`,
+  }));
+
+export const undoneRewindAlerts = ({
+  cluster,
+  group,
+  undoneRewinds = [],
+}: Pick<Reading, 'cluster' | 'group' | 'undoneRewinds'>): AlertFinding[] =>
+  undoneRewinds.map(({ topic, consumerGroup, messages }) => ({
+    name: 'rewindUndone',
+    subject: {
+      kind: 'consumerGroup',
+      group: groupKey(clusterName(cluster), groupName(group)),
+      topic,
+      consumerGroup,
+    },
+    message: `Consumer group ${consumerGroup} was rewound in topic ${topic}, but the master of ${group} changed before its successor was known to have the new offsets. The group may not get up to ${counted(messages, 'message')} again. Repeat the rewind: ${commandFor({ cluster, name: consumerGroup }, 'consumer-group rewind', { to: 'TIME', topic })}`,
   }));

@@ -11,6 +11,7 @@ import type { MetadataState } from '../../state/state.ts';
 import { type FlowQueue, totalOf } from './causes.ts';
 import { type Flow, flowKey, type JoinedTopic } from './join.ts';
 import { FLOW_LIMITS } from './limits.ts';
+import { withRetries } from './retries.ts';
 import type { FlowName } from './views.ts';
 
 /**
@@ -53,7 +54,7 @@ function withoutGrant(flow: Flow): Flow {
   const queues = flow.queues.map(
     (queue): FlowQueue => (isFault(queue.cause) ? { ...queue, cause: 'noReader' } : queue),
   );
-  return { ...flow, lacksGrant: true, queues, figures: totalOf(queues) };
+  return { ...flow, lacksGrant: true, queues, figures: withRetries(totalOf(queues), flow.retries) };
 }
 
 export function withLostGrants(

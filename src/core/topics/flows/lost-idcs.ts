@@ -9,6 +9,7 @@ import { durationText } from '../../primitives/figure-text.ts';
 import { type FlowQueue, totalOf } from './causes.ts';
 import type { Flow, JoinedTopic } from './join.ts';
 import { FLOW_LIMITS } from './limits.ts';
+import { withRetries } from './retries.ts';
 
 export const TAKEOVER_TEXTS: Readonly<Record<BrokerKind, string>> = {
   rocketmq:
@@ -60,7 +61,7 @@ function outlookOf(flow: Flow, loss: IdcLoss): string | null {
 function withLoss(flow: Flow, loss: IdcLoss): Flow {
   if (flow.lacksGrant || flow.figures.cause === 'none') return flow;
   const queues = flow.queues.map((queue) => attributed(queue, flow, loss));
-  const judged = { ...flow, queues, figures: totalOf(queues) };
+  const judged = { ...flow, queues, figures: withRetries(totalOf(queues), flow.retries) };
   const outlook = outlookOf(judged, loss);
   if (outlook === null) return judged;
   return { ...judged, lostIdcText: `${loss.idc} was lost ${durationText(loss.agoMs)} ago: ${outlook}` };

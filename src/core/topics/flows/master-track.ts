@@ -6,6 +6,7 @@ import type { ConsumerReading, QueuePosition, Reading, TopicReading } from '../r
 import { type CommitWindow, isOverdue, type Lag, NEW_WINDOW, nextWindow } from './commit-window.ts';
 import { FLOW_LIMITS } from './limits.ts';
 import { type Meter, metered, NO_METER } from './meter.ts';
+import { nextRetryTrack, type RetryTrack } from './retries.ts';
 
 type QueueTrack = {
   readonly written: number;
@@ -53,8 +54,9 @@ export type PositionTrack = QueuePosition & {
   readonly atCommit?: Lag | undefined;
 };
 
-export type ConsumerTrack = Omit<ConsumerReading, 'queues'> & {
+export type ConsumerTrack = Omit<ConsumerReading, 'queues' | 'retryQueue'> & {
   readonly atMs: number;
+  readonly retryQueue: RetryTrack | undefined;
   readonly positions: ReadonlyMap<number, PositionTrack>;
   readonly pausedAtMs: number | null;
   readonly rewoundAtMs: number | null;
@@ -237,25 +239,18 @@ export const hasAdvanced = ({ meter }: PositionTrack): boolean => (meter[1] ?? 0
 
 function nextConsumer(
   before: ConsumerTrack | undefined,
-  {
-    consumerGroup,
-    members,
-    namesakes,
-    isPaused,
-    deadLetters,
-    commitsInBatches = false,
-    queues: read,
-  }: ConsumerReading,
+  reading: ConsumerReading,
   queues: TopicTrack['queues'],
   step: Step,
 ): ConsumerTrack {
+  const { consumerGroup, members, namesakes, isPaused, deadLetters, commitsInBatches = false } = reading;
   const { atMs, intervalMs } = step;
   const positions = new Map<number, PositionTrack>();
   let rewoundAtMs = before?.rewoundAtMs ?? null;
   // A rewind suppresses the backlog alerts for a while. At most one rewind is noted in each `recoveryMs`, so that a
   // group that keeps seeking back is still alerted.
   const mayRewind = intervalMs > 0 && atMs - (rewoundAtMs ?? -Infinity) > FLOW_LIMITS.recoveryMs;
-  for (const position of read) {
+  for (const position of reading.queues) {
     const queue = queues.get(position.queue) ?? { written: 0, growth: null };
     const earlier = before?.positions.get(position.queue);
     const next = nextPosition(earlier, position, queue, step, isPaused);
@@ -283,6 +278,8 @@ function nextConsumer(
     namesakes,
     isPaused,
     deadLetters,
+    attempts: reading.attempts,
+    retryQueue: nextRetryTrack(before?.retryQueue, reading.retryQueue, intervalMs),
     atMs,
     positions,
     pausedAtMs: isPaused ? atMs : (before?.pausedAtMs ?? null),

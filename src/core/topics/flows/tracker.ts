@@ -10,7 +10,7 @@ import { type Baseline, NO_BASELINE, nextBaseline, usualRate } from './baseline.
 import { FlowHistory, WriteHistory } from './history.ts';
 import { flowKey, type JoinedTopic, joinMasters, topicKey, type WatchedMaster } from './join.ts';
 import { FLOW_LIMITS } from './limits.ts';
-import { lossAlerts, vanishedAlerts } from './losses.ts';
+import { lossAlerts, undoneRewindAlerts, vanishedAlerts } from './losses.ts';
 import { withLostGrants } from './lost-grants.ts';
 import { withLostIdcs } from './lost-idcs.ts';
 import { type MasterTrack, nextMaster } from './master-track.ts';
@@ -98,6 +98,7 @@ export class FlowTracker {
   lossAlerts(): AlertFinding[] {
     return [
       ...this.#watched.flatMap(({ master }) => vanishedAlerts(master)),
+      ...this.#watched.flatMap(({ master }) => undoneRewindAlerts(master)),
       ...this.#topics.flatMap(({ flows }) => flows.flatMap(lossAlerts)),
     ];
   }

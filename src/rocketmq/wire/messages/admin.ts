@@ -103,6 +103,9 @@ export const sendStateSchema = z
 /** The end of a broker's commit log, from its answer about its epochs. */
 export const logEndSchema = z.object({ maxOffset: offset });
 
+/** A broker's role, from the same answer. A master has the id 0. */
+export const brokerRoleSchema = z.object({ brokerId: z.int() });
+
 /** Where a message is in the commit log, and how many bytes it takes there. */
 const queueEntrySchema = z.object({ physicOffset: count, physicSize: count, tagsCode: count.catch(0) });
 export type QueueEntry = z.output<typeof queueEntrySchema>;
@@ -142,12 +145,18 @@ export const allProducersSchema = z.object({
   data: tableOf(listOf(z.object({ ...clientShape, remoteIP: z.string() }))),
 });
 
+/** A consumer's statistics of the last minute in one topic. `consumeRT` is the mean time of its handler in milliseconds. */
+const consumeStatusSchema = z.object({
+  consumeRT: z.number().default(0),
+  consumeOKTPS: z.number().min(0).default(0),
+  consumeFailedTPS: z.number().min(0).default(0),
+});
+
 export const runningInfoSchema = z.object({
   subscriptionSet: listOf(z.object({ topic: z.string(), subString: z.string().default('*') })),
   mqTable: queueTableOf(z.object({ cachedMsgCount: count.default(0), droped: z.boolean().default(false) })),
   mqPopTable: tableOf(z.unknown()),
-  /** The consumer's statistics by topic. `consumeRT` is the mean time of its handler in milliseconds. */
-  statusTable: z.record(z.string(), z.object({ consumeRT: z.number().default(0) })).catch({}),
+  statusTable: z.record(z.string(), consumeStatusSchema).catch({}),
 });
 
 /**

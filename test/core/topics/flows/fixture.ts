@@ -8,7 +8,7 @@ import { type Ownership, ownershipOf } from '../../../../src/core/state/applicat
 import { flowViews } from '../../../../src/core/topics/flows/answers.ts';
 import { FlowTracker } from '../../../../src/core/topics/flows/tracker.ts';
 import type { FlowDetail, FlowViews } from '../../../../src/core/topics/flows/views.ts';
-import type { Reader, Reading } from '../../../../src/core/topics/readings.ts';
+import type { AttemptRates, Reader, Reading, RetryQueue } from '../../../../src/core/topics/readings.ts';
 
 const SAMPLE_EVERY_S = 5;
 export const FLOW = { cluster: 'main', topic: 'orders', consumerGroup: 'mailer' } as const;
@@ -27,6 +27,9 @@ export class Traffic {
   commitsInBatches = false;
   skippedGroups: readonly string[] = [];
   deadLetters = 0;
+  attempts: AttemptRates | undefined;
+  /** Returns the group's retry topic at a time. */
+  retryQueue: ((seconds: number) => RetryQueue) | undefined;
   overdueMs = 0;
   hotKey: { readonly queue: number; readonly key: string } | null = null;
   master = 'server-1';
@@ -130,6 +133,8 @@ export class Traffic {
       isPaused,
       commitsInBatches,
       deadLetters,
+      attempts: this.attempts,
+      retryQueue: this.retryQueue?.(this.#nowMs / 1_000),
       queues: positions,
     };
     const queues = this.queues.map(({ written }, number) => ({ queue: number, written }));

@@ -32,6 +32,9 @@ final class Receiver {
       });
     } else {
       consumer.registerMessageListener((MessageListenerConcurrently) (messages, context) -> {
+        if (style.equals("failsOnce") && messages.get(0).getReconsumeTimes() == 0) {
+          return ConsumeConcurrentlyStatus.RECONSUME_LATER;
+        }
         tell(name, messages);
         return ConsumeConcurrentlyStatus.CONSUME_SUCCESS;
       });
