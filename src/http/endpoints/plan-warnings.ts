@@ -35,7 +35,7 @@ export const setMovesOf = (state: MetadataState, rows: readonly DrillPlanRow[]):
     return set === null ? [] : { set, to: set.brokers.get(Number(move?.to.replica)) };
   });
 
-/** Warns of the effects that moving the masters of RocketMQ's broker sets has on producers and brokers. */
+/** Warns of the effects that moving the masters of RocketMQ's broker sets has on clients and brokers. */
 export function brokerSetWarnings(state: MetadataState, moves: readonly SetMove[]): string[] {
   const setsWhere = (isConcerned: (set: BrokerSet, successor?: Broker) => boolean) =>
     moves.filter(({ set, to }) => isConcerned(set, to)).map(({ set }) => ({ group: set.key }));
@@ -57,12 +57,16 @@ export function brokerSetWarnings(state: MetadataState, moves: readonly SetMove[
       'A moving set refuses sends for some seconds. Synchronous and transactional sends are retried on another set, if their topic has one. Asynchronous and ordered sends are not retried and fail, and one-way sends vanish without an error. This concerns producers that still send to',
     ),
     ...warningOf(
+      all,
+      "Delayed messages and retries that fell due shortly before a move can be delivered twice, because a slave copies its master's progress with them only about every 10 s. This concerns the consumers of",
+    ),
+    ...warningOf(
       setsWhere((set, successor) => successor !== undefined && needsOldMaster(set, successor)),
       `An open transaction can keep an old master busy for 60 s. ${prevention}. These sets would take no writes for that time, because their new master needs the old one as its slave`,
     ),
     ...warningOf(
       setsWhere(({ brokers }) => [...brokers.values()].some((broker) => !stepsDownSafely(state, broker))),
-      'A master newer than 5.3.3 is closed for sends before it moves, which makes it rewrite its configuration file. This may affect',
+      'A master newer than 5.3.3 is closed for sends before it moves, which makes it rewrite its configuration file. Edits that it has not loaded are lost. This may affect',
     ),
   ];
 }

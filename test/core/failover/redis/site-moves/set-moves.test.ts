@@ -162,6 +162,7 @@ test('the plan says what each kind of send meets, and names the sets that an ope
   const ofThree = warningsOf(running());
   assert.doesNotMatch(ofThree, /open transaction/);
   assert.match(ofThree, /ordered sends are not retried and fail, and one-way sends vanish.*broker-a/);
+  assert.match(ofThree, /Delayed messages and retries .* delivered twice.*broker-a/);
 });
 
 test('a set that is not probed pauses a rotation by its sync state set, and its move lasts until it takes writes', () => {
