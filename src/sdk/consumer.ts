@@ -1,7 +1,14 @@
 /** The public consumer: it checks the options, and runs a member of `consuming/` on real clocks and sockets. */
 import { accepted, type Refusal, type Result, refused } from '../core/primitives/refusal.ts';
 import type { Queue } from '../core/streams/session-messages.ts';
-import { DEMAND, type Demand, type MemberSettings } from './consuming/delivery.ts';
+import { forSingleMessages, type Handling } from './consuming/batches.ts';
+import {
+  DEMAND,
+  type Demand,
+  type Handler,
+  type MemberSettings,
+  NO_DEAD_LETTERS,
+} from './consuming/delivery.ts';
 import { GroupMember } from './consuming/group-member.ts';
 import { type LoopDelivery, MessageLoop } from './consuming/message-loop.ts';
 import { type ConsumerInit, checkOptions } from './consuming/options.ts';
@@ -12,7 +19,7 @@ import { RouteClient } from './route-client.ts';
 import { type SdkListener, shielded } from './sdk-event.ts';
 import { onAbort } from './signals.ts';
 import { systemLinks, systemTier, systemTime } from './system-ports.ts';
-import { tracedHandler } from './tracing/handler-span.ts';
+import { tracedBatchHandler, tracedHandler } from './tracing/handler-span.ts';
 import { untraced } from './tracing/open-telemetry.ts';
 
 const SOURCES = { kafka: openKafkaSource, rocketmq: openRocketmqSource } as const;
@@ -45,18 +52,7 @@ export class Consumer<Value = unknown> {
    * a `problem` event.
    */
   start(): Result<null> {
-    const { handler } = this.#options;
-    const started =
-      handler == null
-        ? refused(
-            'invalidRequest',
-            '`start` needs the option `handler`. Or read with `for await`, without `start`.',
-            {
-              field: 'handler',
-              expected: 'a function',
-            },
-          )
-        : this.#start({ handler });
+    const started = this.#startHandler();
     if (!started.ok)
       this.#onEvent({ type: 'problem', code: started.refusal.code, detail: started.refusal.message });
     return started;
@@ -67,13 +63,13 @@ export class Consumer<Value = unknown> {
    * an error with the `code` invalidRequest.
    */
   async *[Symbol.asyncIterator](): AsyncGenerator<LoopDelivery<Value>, void, undefined> {
-    if (this.#options.handler != null || this.#loop !== null)
+    if ((this.#options.handler ?? this.#options.batchHandler) != null || this.#loop !== null)
       throw errorOf({
         code: 'invalidRequest',
         message: 'A consumer has either a handler or one `for await` loop.',
       });
     const loop = new MessageLoop();
-    const started = this.#start({ handler: loop.handler, maxInFlight: 1, isLoop: true });
+    const started = this.#start({ ...this.#handlingBy(loop.handler), maxInFlight: 1, isLoop: true });
     if (!started.ok) throw errorOf(started.refusal);
     if (this.#member === null) return;
     this.#loop = loop;
@@ -97,7 +93,23 @@ export class Consumer<Value = unknown> {
     await this.close();
   }
 
-  #start(reading: Pick<MemberSettings, 'handler' | 'maxInFlight' | 'isLoop'>): Result<null> {
+  #startHandler(): Result<null> {
+    const { handler, batchHandler, consumerGroup } = this.#options;
+    if (handler != null) return this.#start(this.#handlingBy(handler));
+    if (batchHandler != null)
+      return this.#start({ batchHandler: tracedBatchHandler(batchHandler, consumerGroup) });
+    return refused(
+      'invalidRequest',
+      '`start` needs the option `handler` or `batchHandler`. Or read with `for await`, without `start`.',
+      { field: 'handler', expected: 'a function' },
+    );
+  }
+
+  #handlingBy(handler: Handler): Handling {
+    return forSingleMessages(tracedHandler(handler, this.#options.consumerGroup));
+  }
+
+  #start(reading: Pick<MemberSettings, 'batchHandler' | 'maxInFlight' | 'isLoop'>): Result<null> {
     const options = this.#options;
     const { idc, cluster } = this.#routes;
     if (!idc.ok) return idc;
@@ -108,7 +120,7 @@ export class Consumer<Value = unknown> {
     const settings = {
       ...checked.value,
       ...reading,
-      handler: tracedHandler(reading.handler, checked.value.consumerGroup),
+      retriesForEver: Reflect.get(options, NO_DEAD_LETTERS) === true,
       demand,
       cluster,
       idc: idc.value,

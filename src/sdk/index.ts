@@ -9,7 +9,7 @@ export type { AllocationAnswer } from '../contract/allocation.ts';
 export type { RouteAnswer, RouteGroup } from '../contract/routes.ts';
 export type { Refusal, RefusalCode, Result } from '../core/primitives/refusal.ts';
 export { Consumer } from './consumer.ts';
-export type { Delivery, Handler, StartFrom } from './consuming/delivery.ts';
+export type { BatchHandler, Delivery, Handler, StartFrom } from './consuming/delivery.ts';
 export type { LoopDelivery } from './consuming/message-loop.ts';
 export type { ConsumerInit, ConsumerOptions } from './consuming/options.ts';
 export type { ExternalOptions } from './external/port.ts';

@@ -52,6 +52,11 @@ export class Pacer {
     return Math.min(Math.max(dueMs, shortestSleepMs), longestSleepMs);
   }
 
+  /** How many messages the tokens pay for, as of the last call of `waitMs`. */
+  get affordable(): number {
+    return this.share === null ? Number.POSITIVE_INFINITY : Math.floor(this.#tokens + this.#savedTokens);
+  }
+
   take(messages: number): void {
     this.#tokens -= messages;
     if (this.#tokens < 0 && this.share?.isLimit) {

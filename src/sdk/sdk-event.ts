@@ -36,6 +36,8 @@ export type SdkEvent =
       readonly queue: number;
       readonly error: unknown;
       readonly attempt?: number;
+      /** Set if the call had several messages. The other fields then describe the first one. */
+      readonly batchSize?: number;
     }
   /** A message became a dead letter; `pollux topic dead-letters` shows it. */
   | {
@@ -77,8 +79,10 @@ function failureOf(event: SdkEvent): string | null {
     case 'problem':
     case 'nodesRefused':
       return event.detail;
-    case 'handlerFailed':
-      return `The handler failed on message ${event.id}, attempt ${event.attempt ?? 1}: ${describeError(event.error)}`;
+    case 'handlerFailed': {
+      const batch = event.batchSize === undefined ? '' : `a batch of ${event.batchSize} that begins with `;
+      return `The handler failed on ${batch}message ${event.id}, attempt ${event.attempt ?? 1}: ${describeError(event.error)}`;
+    }
     case 'deadLetter':
       return `Message ${event.id} of topic ${event.topic} was put aside; \`pollux topic dead-letters list\` shows it. ${event.reason}`;
     case 'malformedEntry':

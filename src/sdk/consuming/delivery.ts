@@ -32,6 +32,12 @@ export type Delivery<Value = unknown> = ReceivedMessage & {
 /** The message is acknowledged when the handler returns or resolves, and retried when it throws or rejects. */
 export type Handler<Value = unknown> = (message: Delivery<Value>) => void | Promise<void>;
 
+/**
+ * Gets one or more messages of one topic. They are acknowledged together when the handler returns or resolves. When it
+ * throws or rejects, each of them is retried in a batch of its own.
+ */
+export type BatchHandler<Value = unknown> = (messages: readonly Delivery<Value>[]) => void | Promise<void>;
+
 /** Where a new consumer group begins: at the oldest message kept (`earliest`, or `first`), at the next one, or at a time. */
 export type StartFrom = 'earliest' | 'first' | 'latest' | Date;
 
@@ -47,6 +53,12 @@ export type Demand = {
   address(): GatewayAddress;
 };
 
+/**
+ * The key of a consumer's option that is no part of the public interface. If the option is true, a message that reaches
+ * the handler is retried for ever. No message has to be blamed then, so retries and crash suspects come in whole batches.
+ */
+export const NO_DEAD_LETTERS = Symbol('noDeadLetters');
+
 /** The options of a consumer after they were checked. */
 export type MemberSettings = {
   readonly cluster: string;
@@ -56,7 +68,11 @@ export type MemberSettings = {
   readonly consumerGroup: string;
   readonly member: string;
   readonly application: string;
-  readonly handler: Handler;
+  /** A handler of single messages gets batches of one, through `forSingleMessages`. */
+  readonly batchHandler: BatchHandler;
+  readonly maxBatchSize: number;
+  /** The option `NO_DEAD_LETTERS`. */
+  readonly retriesForEver?: boolean;
   /** Must not throw. */
   readonly onEvent: SdkListener;
   readonly schema?: StandardSchemaV1 | undefined;

@@ -2,49 +2,59 @@
  * Runs the handler on the messages of one topic at one external cluster. A message that fails stays in this process until
  * its next attempt, so retries, order and dead letters follow the consumer group's policy on every kind of broker.
  */
+import { setMaxListeners } from 'node:events';
 import { pauseMs } from '../../core/primitives/instant.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import { isSubscribed, tagOf } from '../../core/primitives/tags.ts';
 import type { Queue } from '../../core/streams/session-messages.ts';
-import {
-  EXTERNAL_LIMITS,
-  type Fetched,
-  type OpenSource,
-  type Source,
-  type SourcePlace,
-} from '../external/port.ts';
+import { EXTERNAL_LIMITS, type OpenSource, type Source, type SourcePlace } from '../external/port.ts';
 import { parseBody } from '../message-schema.ts';
 import { describeError } from '../sdk-event.ts';
 import { traceOf } from '../stream-message.ts';
+import { becomesDeadLetter, type FailureKind, handlerFailureKind } from './batches.ts';
+import type { Delivery } from './delivery.ts';
 import type { PooledQueue } from './handler-pool.ts';
+import { type LaneJob, Lanes } from './lanes.ts';
 import { CONSUMER_LIMITS } from './limits.ts';
 import { retryDelayMs } from './postponed.ts';
 import type { MemberContext } from './queue-work.ts';
 import { Sleeper } from './waiting.ts';
 
-type Job = { readonly fetched: Fetched; attempt: number };
-type Failure = { readonly error: unknown; readonly isFinal: boolean };
+type Failure = { readonly error: unknown; readonly kind: FailureKind };
+
+/** One call of the handler. Jobs with an invalid body move from `jobs` to `invalid` before the call. */
+type Call = {
+  jobs: readonly LaneJob[];
+  readonly invalid: { readonly job: LaneJob; readonly error: string }[];
+};
 
 /** A schema sees a record without a value as `null`, so that it can allow one. */
 const TOMBSTONE = Buffer.from('null');
+const NO_VALUE = accepted(undefined);
+
+const rejectionOf = (parsed: Result<unknown>): string =>
+  parsed.ok ? '' : `${parsed.refusal.code}: ${parsed.refusal.message}`;
 
 export class ExternalReader implements PooledQueue {
   readonly #place: SourcePlace;
   readonly #context: MemberContext;
   readonly #sleeper: Sleeper;
-  /** On an ordered topic: the jobs of each lane. Only the first is ready, running or waiting for a retry. */
-  readonly #lanes = new Map<string, Job[]>();
-  readonly #ready = new Set<Job>();
+  readonly #lanes: Lanes;
   readonly #running = new Map<Promise<void>, AbortController>();
-  /** Cancels the wait of each job for its next attempt. */
-  readonly #postponed = new Set<() => void>();
-  readonly #load = { messages: 0, bytes: 0 };
+  /** Cancels the wait of each failed batch for its next attempt. */
+  readonly #retryTimers = new Set<() => void>();
+  #postponedCount = 0;
+  /** Whether an incomplete batch waits for the fetch that is under way. */
+  #isBatchGrowing = false;
+  /** When a batch last began, or the broker last had no backlog. */
+  #growingSinceMs = 0;
   #source: Source | null = null;
   #isStopped = false;
 
   constructor(place: SourcePlace, context: MemberContext, open: OpenSource, after: Promise<unknown>) {
     this.#place = place;
     this.#context = context;
+    this.#lanes = new Lanes(place.isOrdered);
     this.#sleeper = new Sleeper(context.time);
     void after.then(() => this.#read(open));
   }
@@ -58,7 +68,7 @@ export class ExternalReader implements PooledQueue {
   async stop(timeoutMs: number): Promise<void> {
     this.#isStopped = true;
     this.#sleeper.wake();
-    for (const cancel of this.#postponed) cancel();
+    for (const cancel of this.#retryTimers) cancel();
     const giveUp = this.#context.time.after(timeoutMs, () => {
       for (const abort of this.#running.values())
         abort.abort(new Error('The consumer has stopped waiting for the handler.'));
@@ -70,19 +80,18 @@ export class ExternalReader implements PooledQueue {
     this.#source = null;
   }
 
-  beginNext(): boolean {
-    for (const job of this.#isStopped ? [] : this.#ready) {
-      this.#ready.delete(job);
-      if (job.fetched.isLost()) {
-        this.#finish(job);
-        continue;
-      }
-      const abort = new AbortController();
-      const run = this.#run(job, abort).finally(() => this.#running.delete(run));
-      this.#running.set(run, abort);
-      return true;
-    }
-    return false;
+  beginNext(most: number): boolean {
+    if (this.#isStopped) return false;
+    const heldBefore = this.#lanes.load.messages;
+    const jobs = this.#lanes.takeBatch(most, this.#isBatchGrowing);
+    // Lost messages were dropped, so there is room to fetch.
+    if (this.#lanes.load.messages < heldBefore) this.#context.pool.advanceSoon(this);
+    if (jobs.length === 0) return false;
+    const abort = new AbortController();
+    if (jobs.length > 1) setMaxListeners(0, abort.signal);
+    const run = this.#run({ jobs, invalid: [] }, abort).finally(() => this.#running.delete(run));
+    this.#running.set(run, abort);
+    return true;
   }
 
   /** The pool's fetch windows and trials are for Streams. */
@@ -119,65 +128,101 @@ export class ExternalReader implements PooledQueue {
 
   /** Returns null once the reader is stopped. */
   async #fetchFrom(source: Source, onFetched: () => void): Promise<null> {
-    const { pool, settings, times } = this.#context;
-    const {
-      maxPrefetch = CONSUMER_LIMITS.defaultPrefetch,
-      maxBufferedBytes = CONSUMER_LIMITS.defaultBufferedBytes,
-    } = settings;
+    const { settings, times } = this.#context;
     while (!this.#isStopped) {
-      const { messages, bytes } = this.#load;
-      // Messages that wait for a retry need no handler, so they count only against the limit of memory.
-      const window = Math.min(
-        pool.limit * source.aheadPerHandler + this.#postponed.size,
-        pool.limit + maxPrefetch,
-      );
-      if (messages >= window || bytes >= maxBufferedBytes) {
+      const count = this.#roomAt(source);
+      if (count <= 0) {
+        this.#offer();
         await this.#sleeper.sleep(times.blockMs);
         continue;
       }
-      const batch = await source.fetch(window - messages);
+      const arrived = await this.#fetch(source, count);
       onFetched();
-      for (const fetched of batch) {
-        if (isSubscribed(settings.tags, fetched.message))
-          this.#add({ fetched, attempt: fetched.earlierAttempts + 1 });
+      for (const fetched of arrived) {
+        // RocketMQ also counts the deliveries that ended with a handover or a crash.
+        const attempt = settings.retriesForEver ? 1 : fetched.earlierAttempts + 1;
+        if (isSubscribed(settings.tags, fetched.message)) this.#lanes.add(fetched, attempt);
         else fetched.acknowledge();
       }
-      pool.fill();
     }
     return null;
   }
 
-  #add(job: Job): void {
-    const { lane, message } = job.fetched;
-    this.#load.messages += 1;
-    this.#load.bytes += message.body.length;
-    const waiting = this.#lanes.get(lane);
-    if (waiting !== undefined) waiting.push(job);
-    else {
-      if (this.#place.isOrdered) this.#lanes.set(lane, [job]);
-      this.#offer(job);
+  /** How many more messages may be fetched. */
+  #roomAt({ aheadPerHandler, mostHeld }: Source): number {
+    const { pool, settings } = this.#context;
+    const { maxBatchSize, maxBufferedBytes = CONSUMER_LIMITS.defaultBufferedBytes } = settings;
+    const { messages, bytes } = this.#lanes.load;
+    if (bytes >= maxBufferedBytes) return 0;
+    const forHandlers = Math.min(pool.limit * Math.max(aheadPerHandler, 2 * maxBatchSize), mostHeld);
+    // Messages that wait for a retry need no handler, so they count only against the limits of memory.
+    const forRetries = Math.min(this.#postponedCount, pool.maxPrefetch);
+    return Math.min(forHandlers + forRetries, pool.limit * maxBatchSize + pool.maxPrefetch) - messages;
+  }
+
+  /**
+   * Starts the handlers of what has arrived, and fetches more. A broker hands a backlog out in pieces, so an incomplete
+   * batch waits for the next piece. That wait is limited, because the broker may fail, or another member may get the piece.
+   */
+  async #fetch(source: Source, count: number): ReturnType<Source['fetch']> {
+    const { time, times, settings } = this.#context;
+    const nowMs = time.now().monotonicMs;
+    const hasBacklog = settings.maxBatchSize > 1 && source.hasBacklog();
+    this.#isBatchGrowing = hasBacklog && nowMs - this.#growingSinceMs < times.takeMs;
+    const stopGrowing = (): void => {
+      this.#isBatchGrowing = false;
+      this.#offer();
+    };
+    const cancel = this.#isBatchGrowing ? time.after(times.backlogFetchMs, stopGrowing) : null;
+    this.#offer();
+    try {
+      return await source.fetch(count);
+    } finally {
+      cancel?.();
+      if (!this.#isBatchGrowing) this.#growingSinceMs = time.now().monotonicMs;
+      this.#isBatchGrowing = false;
     }
   }
 
-  #offer(job: Job): void {
-    this.#ready.add(job);
+  #offer(): void {
     this.#context.pool.offer(this);
+    this.#context.pool.fill();
   }
 
-  #finish({ fetched: { lane, message } }: Job): void {
-    this.#load.messages -= 1;
-    this.#load.bytes -= message.body.length;
+  #finish(jobs: readonly LaneJob[]): void {
+    this.#lanes.remove(jobs);
+    this.#context.pool.offer(this);
     this.#context.pool.advanceSoon(this);
-    const waiting = this.#lanes.get(lane);
-    waiting?.shift();
-    if (waiting?.[0] === undefined) this.#lanes.delete(lane);
-    else this.#offer(waiting[0]);
   }
 
-  async #run(job: Job, abort: AbortController): Promise<void> {
-    const { pool, time, meter, settings } = this.#context;
-    const { fetched, attempt } = job;
+  async #run(call: Call, abort: AbortController): Promise<void> {
+    const { pool, time, meter } = this.#context;
     const beganMs = time.now().monotonicMs;
+    this.#growingSinceMs = beganMs;
+    pool.handlerBegan(beganMs, call.jobs.length);
+    for (const { attempt } of call.jobs) if (attempt > 1) meter.count('retried');
+    const failure = await this.#handleUntilAborted(call, abort);
+    const { jobs, invalid } = call;
+    const endedMs = time.now().monotonicMs;
+    const record = (end: 'succeeded' | 'failed', { fetched }: LaneJob): void =>
+      meter.record(end, endedMs - beganMs, fetched.message.body.length);
+    pool.handlerEnded(endedMs, jobs.length);
+    for (const job of jobs) record(failure === null ? 'succeeded' : 'failed', job);
+    for (const { job } of invalid) record('failed', job);
+    if (failure === null) {
+      for (const { fetched } of jobs) fetched.acknowledge();
+      this.#finish(jobs);
+    }
+    const isGivenBack = this.#isStopped && (abort.signal.aborted || this.#context.isClosing());
+    if (!isGivenBack) {
+      if (failure !== null) await this.#afterFailure(jobs, failure);
+      for (const { job, error } of invalid) await this.#afterFailure([job], { error, kind: 'body' });
+    }
+    pool.fill();
+  }
+
+  async #handleUntilAborted(call: Call, abort: AbortController): Promise<Failure | null> {
+    const { pool, time, settings } = this.#context;
     const limitMs = settings.handlerTimeoutMs;
     const cancel =
       limitMs === undefined
@@ -185,62 +230,69 @@ export class ExternalReader implements PooledQueue {
         : time.after(limitMs, () =>
             abort.abort(new Error(`The handler did not end within ${limitMs} ms (\`handlerTimeoutMs\`).`)),
           );
-    pool.handlerBegan(beganMs);
-    if (attempt > 1) meter.count('retried');
-    const handling = this.#handle(job, abort.signal);
+    const handling = this.#handle(call, abort.signal);
     const failure = await new Promise<Failure | null>((resolve) => {
       abort.signal.onabort = () => {
         // A handler cannot be killed, so the pool counts it until it ends.
         pool.countGivenUp(1);
         void handling.then(() => pool.countGivenUp(-1));
-        resolve({ error: abort.signal.reason, isFinal: false });
+        resolve({ error: abort.signal.reason, kind: handlerFailureKind(call.jobs.length) });
       };
       void handling.then(resolve);
     });
     abort.signal.onabort = null;
     cancel?.();
-    const endedMs = time.now().monotonicMs;
-    pool.handlerEnded(endedMs);
-    meter.record(failure === null ? 'succeeded' : 'failed', endedMs - beganMs, fetched.message.body.length);
-    if (failure === null) fetched.acknowledge();
-    if (failure === null || (this.#isStopped && (abort.signal.aborted || this.#context.isClosing())))
-      this.#finish(job);
-    else await this.#afterFailure(job, failure);
-    pool.fill();
+    return failure;
   }
 
-  async #handle(
-    { fetched: { message, queue, entryId, whyUnreadable }, attempt }: Job,
-    signal: AbortSignal,
-  ): Promise<Failure | null> {
-    if (whyUnreadable !== undefined) return { error: whyUnreadable, isFinal: true };
-    const { schema, handler } = this.#context.settings;
-    const { topic, cluster } = this.#place;
-    const body = message.record?.value === null ? TOMBSTONE : message.body;
-    const parsed: Result<unknown> =
-      schema === undefined ? accepted(undefined) : await parseBody(schema, body);
-    if (!parsed.ok) return { error: `${parsed.refusal.code}: ${parsed.refusal.message}`, isFinal: true };
+  async #handle(call: Call, signal: AbortSignal): Promise<Failure | null> {
+    const { schema, batchHandler } = this.#context.settings;
+    const bodyOf = ({ fetched: { message } }: LaneJob): Buffer =>
+      message.record?.value === null ? TOMBSTONE : message.body;
+    const parsed = schema && (await Promise.all(call.jobs.map((job) => parseBody(schema, bodyOf(job)))));
+    if (signal.aborted) return null;
+    const valid: LaneJob[] = [];
+    const messages: Delivery[] = [];
+    for (const [at, job] of call.jobs.entries()) {
+      // An invalid message ends its lane's part of the batch. It fails only once those before it are handled.
+      if (!job.isFirst && valid.at(-1)?.next !== job) continue;
+      const result = parsed?.[at] ?? NO_VALUE;
+      const { whyUnreadable } = job.fetched;
+      if (result.ok && whyUnreadable === undefined) {
+        valid.push(job);
+        messages.push(this.#deliveryOf(job, result.value, signal));
+      } else if (job.isFirst) call.invalid.push({ job, error: whyUnreadable ?? rejectionOf(result) });
+    }
+    call.jobs = valid;
     try {
-      await handler({
-        ...message,
-        tag: tagOf(message),
-        topic,
-        group: cluster.name,
-        queue,
-        entryId,
-        attempt,
-        generation: 0,
-        signal,
-        trace: traceOf(message.properties),
-        value: parsed.value,
-      });
+      if (messages.length > 0) await batchHandler(messages);
       return null;
     } catch (error) {
-      return { error, isFinal: false };
+      return { error, kind: handlerFailureKind(valid.length) };
     }
   }
 
-  async #putAside({ fetched, attempt }: Job, reason: string): Promise<boolean> {
+  #deliveryOf(
+    { fetched: { message, queue, entryId }, attempt }: LaneJob,
+    value: unknown,
+    signal: AbortSignal,
+  ): Delivery {
+    return {
+      ...message,
+      tag: tagOf(message),
+      topic: this.#place.topic,
+      group: this.#place.cluster.name,
+      queue,
+      entryId,
+      attempt,
+      generation: 0,
+      signal,
+      trace: traceOf(message.properties),
+      value,
+    };
+  }
+
+  async #putAside({ fetched, attempt }: LaneJob, reason: string): Promise<boolean> {
     try {
       await fetched.putAside(reason, attempt);
       return true;
@@ -251,30 +303,46 @@ export class ExternalReader implements PooledQueue {
     }
   }
 
-  async #afterFailure(job: Job, { error, isFinal }: Failure): Promise<void> {
-    const { settings, retry, meter, pool, time } = this.#context;
-    const { fetched, attempt } = job;
+  async #afterFailure(jobs: readonly LaneJob[], { error, kind }: Failure): Promise<void> {
+    const { settings, retry, meter, pool } = this.#context;
+    const [first] = jobs;
+    if (first === undefined) return;
+    const { fetched, attempt } = first;
     const { topic, cluster, isOrdered } = this.#place;
     const policy = retry();
     const about = { id: fetched.message.id, group: cluster.name, queue: fetched.queue };
-    settings.onEvent({ type: 'handlerFailed', ...about, error, attempt });
-    const isDead =
-      (isFinal || attempt >= policy.maxAttempts) && (!isOrdered || policy.whenOrdered === 'putAside');
+    settings.onEvent({
+      type: 'handlerFailed',
+      ...about,
+      error,
+      attempt,
+      ...(jobs.length > 1 && { batchSize: jobs.length }),
+    });
+    const isDead = becomesDeadLetter({ kind, attempt, isOrdered }, policy, settings);
     const reason = describeError(error);
-    if (isDead && !fetched.isLost() && (await this.#putAside(job, reason))) {
+    if (isDead && !fetched.isLost() && (await this.#putAside(first, reason))) {
       meter.count('deadLetters');
       settings.onEvent({ type: 'deadLetter', ...about, topic, attempts: attempt, reason });
-      this.#finish(job);
+      this.#finish([first]);
       return;
     }
     if (this.#isStopped) return;
-    job.attempt += 1;
-    const cancel = time.after(retryDelayMs(policy, attempt), () => {
-      this.#postponed.delete(cancel);
-      this.#offer(job);
-      pool.fill();
-    });
-    this.#postponed.add(cancel);
+    for (const job of jobs) {
+      job.attempt += 1;
+      job.runsAlone = !settings.retriesForEver;
+    }
+    this.#postpone(jobs, retryDelayMs(policy, attempt));
     pool.advanceSoon(this);
+  }
+
+  #postpone(jobs: readonly LaneJob[], delayMs: number): void {
+    const cancel = this.#context.time.after(delayMs, () => {
+      this.#retryTimers.delete(cancel);
+      this.#postponedCount -= jobs.length;
+      for (const job of jobs) if (job.isFirst) this.#lanes.retry(job);
+      this.#offer();
+    });
+    this.#retryTimers.add(cancel);
+    this.#postponedCount += jobs.length;
   }
 }

@@ -1,13 +1,15 @@
 /**
  * Shares one consumer's handler slots and memory among its queues, round robin. It prefetches only as many messages
- * as were recently handled in `paceMs`, so a slow consumer leaves its backlog at the broker.
+ * as were recently handled in `paceMs`, so a slow consumer leaves its backlog at the broker. A consumer of batches
+ * prefetches at least the next batch of each queue, because its calls take long however few messages they have.
  */
 import { Pacer } from '../pacer.ts';
 import type { TimePort } from '../ports.ts';
+import { inWholeBatches } from './batches.ts';
 import type { MemberSettings } from './delivery.ts';
 import { CONSUMER_LIMITS } from './limits.ts';
 
-/** Measures throughput: the number of handlers that ended in this period or in the last one, whichever is more. */
+/** Measures throughput: the number of messages handled in this period or in the last one, whichever is more. */
 export class Pace {
   readonly #periodMs: number;
   #period = 0;
@@ -18,9 +20,9 @@ export class Pace {
     this.#periodMs = periodMs;
   }
 
-  add(nowMs: number): void {
+  add(nowMs: number, messages: number): void {
     this.at(nowMs);
-    this.#current += 1;
+    this.#current += messages;
   }
 
   at(nowMs: number): number {
@@ -51,8 +53,8 @@ export type Trial = {
 export type PooledQueue = {
   /** Makes the queue's next call to its broker, if there is one to make. */
   advance(): void;
-  /** Starts the queue's next handler. Returns false if no message can start now. */
-  beginNext(): boolean;
+  /** Starts the queue's next handler with up to `most` messages. Returns false if no message can start now. */
+  beginNext(most: number): boolean;
   /**
    * The kind of `Trial` (a run of a message suspected of causing a crash) that the queue needs, if any. At most one
    * trial of the kind `alone` runs at a time.
@@ -62,9 +64,11 @@ export type PooledQueue = {
 };
 
 export class HandlerPool {
+  readonly maxPrefetch: number;
   readonly #time: TimePort;
   readonly #ownLimit: number;
-  readonly #maxPrefetch: number;
+  readonly #batchSize: number;
+  readonly #paceMs: number;
   readonly #maxBytes: number;
   readonly #isLoop: boolean;
   readonly #pace: Pace;
@@ -101,7 +105,9 @@ export class HandlerPool {
       CONSUMER_LIMITS.mostInFlight,
     );
     this.#limit = this.#ownLimit;
-    this.#maxPrefetch = settings.maxPrefetch ?? CONSUMER_LIMITS.defaultPrefetch;
+    this.#batchSize = settings.maxBatchSize;
+    this.#paceMs = paceMs;
+    this.maxPrefetch = settings.maxPrefetch ?? Math.max(CONSUMER_LIMITS.defaultPrefetch, this.#batchSize);
     this.#maxBytes = settings.maxBufferedBytes ?? CONSUMER_LIMITS.defaultBufferedBytes;
     this.#isLoop = settings.isLoop ?? false;
     this.#pace = new Pace(paceMs);
@@ -177,27 +183,27 @@ export class HandlerPool {
     this.#awaitingHandler.add(queue);
   }
 
-  /** Like `offer`, but moves the queue behind those that already wait. */
-  offerLast(queue: PooledQueue): void {
-    this.#awaitingHandler.delete(queue);
-    this.#awaitingHandler.add(queue);
+  /** Like `offer`, after a fetch. A queue that is collecting a batch keeps its place, or its fetches would starve it. */
+  offerFetched(queue: PooledQueue): void {
+    if (this.#batchSize > 1) this.offer(queue);
+    else this.#moveToEnd(queue);
   }
 
   askForTrial(queue: PooledQueue): void {
     this.#awaitingTrial.add(queue);
   }
 
-  handlerBegan(nowMs: number): void {
+  handlerBegan(nowMs: number, messages: number): void {
     this.#running += 1;
-    this.#pacer.take(1);
+    this.#pacer.take(messages);
     this.#sliceFromMs ??= nowMs;
     this.#isSliceOver = nowMs - this.#sliceFromMs >= CONSUMER_LIMITS.timeSliceMs;
     this.#planTurn();
   }
 
-  handlerEnded(nowMs: number): void {
+  handlerEnded(nowMs: number, messages: number): void {
     this.#running -= 1;
-    this.#pace.add(nowMs);
+    this.#pace.add(nowMs, messages);
   }
 
   countGivenUp(change: 1 | -1): void {
@@ -212,13 +218,28 @@ export class HandlerPool {
     if (this.#awaitingTrial.size > 0) this.#prepareTrial();
     for (const queue of this.#awaitingHandler) {
       if (!this.#mayBegin()) break;
-      while (this.#mayBegin()) {
-        if (queue.beginNext()) continue;
-        this.#awaitingHandler.delete(queue);
-        break;
-      }
+      this.#beginFrom(queue);
     }
     this.#isFilling = false;
+  }
+
+  /** A queue's turn lasts for one fetch of single messages, or for one batch. */
+  #beginFrom(queue: PooledQueue): void {
+    while (this.#mayBegin()) {
+      if (!queue.beginNext(Math.max(1, Math.min(this.#batchSize, this.#pacer.affordable)))) {
+        this.#awaitingHandler.delete(queue);
+        return;
+      }
+      if (this.#batchSize > 1) {
+        this.#moveToEnd(queue);
+        return;
+      }
+    }
+  }
+
+  #moveToEnd(queue: PooledQueue): void {
+    this.#awaitingHandler.delete(queue);
+    this.#awaitingHandler.add(queue);
   }
 
   #mayBegin(): boolean {
@@ -230,7 +251,9 @@ export class HandlerPool {
   /** If the share is used up, this plans the turn in which the next handler may start. */
   #isWithinRate(): boolean {
     if (this.#pacer.share === null) return true;
-    const waitMs = this.#pacer.waitMs(this.#time.now().monotonicMs);
+    // If each token were spent at once, a rate limit would leave only batches of one.
+    const tokensPerPace = Math.ceil((this.#pacer.share.perSecond * this.#paceMs) / 1_000);
+    const waitMs = this.#pacer.waitMs(this.#time.now().monotonicMs, Math.min(this.#batchSize, tokensPerPace));
     if (waitMs > 0 && !this.#isWaitingForRate) {
       this.#isWaitingForRate = true;
       this.#time.after(waitMs, () => {
@@ -247,14 +270,19 @@ export class HandlerPool {
   }
 
   #countFor(wanted: number, usableAtOnce: number): number {
-    const ahead = Math.min(this.#maxPrefetch, this.#pace.at(this.#time.now().monotonicMs));
-    const free = this.#limit + ahead - this.#held - this.#reserved;
+    const batchSize = this.#batchSize;
+    const ahead =
+      batchSize > 1
+        ? this.maxPrefetch
+        : Math.min(this.maxPrefetch, this.#pace.at(this.#time.now().monotonicMs));
+    const free = this.#limit * batchSize + ahead - this.#held - this.#reserved;
+    if (free >= wanted) return wanted;
     // Wait until a useful part of the prefetch window is free, so that tiny fetches do not waste round trips.
-    if (free > 0 && free >= Math.min(wanted, ahead / 4)) return Math.min(wanted, free);
+    if (free >= Math.max(batchSize, ahead / 4)) return inWholeBatches(free, batchSize);
     // Ordered queues behind slow handlers may fill the window. Other queues may then still fetch for the free slots.
     return this.#awaitingHandler.size > 0
       ? 0
-      : Math.min(wanted, usableAtOnce, this.#freePlaces() - this.#reserved);
+      : Math.min(wanted, usableAtOnce, this.#freePlaces() * batchSize - this.#reserved);
   }
 
   /**

@@ -21,15 +21,18 @@ export class LateSuccesses {
   }
 
   add(master: Master, stream: string, isOrdered: boolean, jobs: readonly Job[]): void {
-    if (this.#state === 'closed' || this.#calls.length >= CONSUMER_LIMITS.lateCalls) return;
+    if (this.#state === 'closed') return;
     const { consumerGroup } = this.#context.settings;
-    const messages = jobs
-      .slice(0, CONSUMER_LIMITS.idsPerCall)
-      .flatMap(({ entryId, message }) => [entryId, message.id, message.bornWallMs]);
-    this.#calls.push({
-      keys: [stream, ownerKey(stream, consumerGroup)],
-      values: [consumerGroup, '', isOrdered ? 'ordered' : '', ...messages],
-    });
+    const { idsPerCall, lateCalls } = CONSUMER_LIMITS;
+    for (let at = 0; at < jobs.length && this.#calls.length < lateCalls; at += idsPerCall) {
+      const messages = jobs
+        .slice(at, at + idsPerCall)
+        .flatMap(({ entryId, message }) => [entryId, message.id, message.bornWallMs]);
+      this.#calls.push({
+        keys: [stream, ownerKey(stream, consumerGroup)],
+        values: [consumerGroup, '', isOrdered ? 'ordered' : '', ...messages],
+      });
+    }
     if (this.#state === 'idle') void this.#send(master);
   }
 

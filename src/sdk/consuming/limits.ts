@@ -4,6 +4,8 @@ import { LIMITS } from '../../core/primitives/limits.ts';
 export const CONSUMER_LIMITS = {
   defaultInFlight: 64,
   mostInFlight: 1_024,
+  defaultBatchSize: 100,
+  mostBatchSize: 10_000,
   defaultPrefetch: 4_096,
   defaultBufferedBytes: 32 * 1024 * 1024,
   /** A take (one fetch from a queue) starts small after an idle time, and grows each time that it is filled. */
@@ -20,7 +22,7 @@ export const CONSUMER_LIMITS = {
    */
   timeSliceMs: 50,
   /**
-   * How many of a crashed owner's unattempted messages are suspected of causing the crash. If a later message caused
+   * How many of a crashed owner's unattempted batches are suspected of causing the crash. If a later message caused
    * it, the next crash reveals that one.
    */
   suspectsPerQueue: 64,
@@ -47,6 +49,8 @@ export const CONSUMER_TIMES = {
   answerMs: 5_000,
   /** The target duration of one fetch from a queue. `TakeSize` adapts the size of fetches to it. */
   takeMs: 1_000,
+  /** How long an incomplete batch waits for one fetch from Kafka or RocketMQ, if the broker has shown a backlog. */
+  backlogFetchMs: 250,
   blockMs: 1_000,
   refreshMs: 2_000,
   claimIdleMs: 30_000,

@@ -14,8 +14,8 @@ import { wrongInput } from '../producer-input.ts';
 import type { Member, RouteClientOptions } from '../route-client.ts';
 import type { SdkListener } from '../sdk-event.ts';
 import { defaultApplication } from '../system-ports.ts';
-import type { Handler, MemberSettings, StartFrom } from './delivery.ts';
-import { CONSUMER_TIMES } from './limits.ts';
+import type { BatchHandler, Handler, MemberSettings, StartFrom } from './delivery.ts';
+import { CONSUMER_LIMITS, CONSUMER_TIMES } from './limits.ts';
 
 /** What `new Consumer` takes. */
 export type ConsumerInit<Value = unknown> = RouteClientOptions &
@@ -36,6 +36,10 @@ export type ConsumerInit<Value = unknown> = RouteClientOptions &
     readonly members?: readonly Member[];
     /** Resolves when the message has been handled. Omit it to read with `for await`. */
     readonly handler?: Handler<Value>;
+    /** Handles several messages in one call, instead of `handler`. A batch never waits for messages that are not sent yet. */
+    readonly batchHandler?: BatchHandler<Value>;
+    /** The most messages in one call of `batchHandler`, up to 10,000; default 100. */
+    readonly maxBatchSize?: number;
     /** Any Standard Schema. It checks the JSON body, and its output is `message.value`. */
     readonly schema?: StandardSchemaV1<unknown, Value>;
     /** Aborting this signal closes the consumer. */
@@ -47,7 +51,7 @@ export type ConsumerInit<Value = unknown> = RouteClientOptions &
     readonly tls?: ConnectionOptions;
     /** Where a consumer group that never existed begins; default `earliest`. */
     readonly startFrom?: StartFrom;
-    /** Handlers that run at once; default 64. Messages of an ordered topic run one after the other for each queue. */
+    /** Calls of the handler that run at once; default 64. An ordered topic has one call at a time for each queue. */
     readonly maxInFlight?: number;
     /**
      * After this time a handler's signal is aborted, and its attempt has failed. Default: no limit. It also limits how
@@ -55,7 +59,7 @@ export type ConsumerInit<Value = unknown> = RouteClientOptions &
      * default for these two is 60 s.
      */
     readonly handlerTimeoutMs?: number;
-    /** Most messages that are fetched ahead of the handlers; default 4,096. */
+    /** Most messages that are fetched ahead of the handlers; default 4,096, or `maxBatchSize` if that is more. */
     readonly maxPrefetch?: number;
     /** Fetching pauses while the running and prefetched messages total this many bytes; default 32 MiB. */
     readonly maxBufferedBytes?: number;
@@ -88,11 +92,12 @@ const OBJECT: Rule = ["an object with that client's options", (value) => typeof 
 const FUNCTION: Rule = ['a function', (value) => typeof value === 'function'];
 
 /** Numbers often come from the environment, as text. */
-const numberFrom = (least: number): Rule => [
-  `a number of at least ${least}`,
+const numberFrom = (least: number, most = Number.POSITIVE_INFINITY): Rule => [
+  Number.isFinite(most) ? `a number from ${least} to ${most}` : `a number of at least ${least}`,
   (value) =>
     (typeof value === 'number' || (typeof value === 'string' && value.trim() !== '')) &&
-    Number(value) >= least,
+    Number(value) >= least &&
+    Number(value) <= most,
 ];
 
 const RULES: Readonly<Record<Exclude<keyof ConsumerInit, keyof RouteClientOptions>, Rule>> = {
@@ -121,6 +126,8 @@ const RULES: Readonly<Record<Exclude<keyof ConsumerInit, keyof RouteClientOption
     (value) => Array.isArray(value) && value.every((one) => isName(one?.member)),
   ],
   handler: FUNCTION,
+  batchHandler: FUNCTION,
+  maxBatchSize: numberFrom(1, CONSUMER_LIMITS.mostBatchSize),
   schema: ['a Standard Schema, such as one of zod', isSchema],
   signal: ['an AbortSignal', (value) => value instanceof AbortSignal],
   username: TEXT,
@@ -155,7 +162,7 @@ const invalid = (field: string, found: string, expected: string): Result<never> 
 /** Validates the options, and refuses a wrong one with invalidRequest. A null option counts as omitted. */
 export function checkOptions(
   options: ConsumerInit,
-): Result<Omit<MemberSettings, 'cluster' | 'idc' | 'handler' | 'onEvent'>> {
+): Result<Omit<MemberSettings, 'cluster' | 'idc' | 'batchHandler' | 'onEvent'>> {
   const given: Readonly<Record<string, unknown>> = options;
   for (const [field, [expected, accepts]] of Object.entries(RULES)) {
     const value = given[field];
@@ -169,6 +176,10 @@ export function checkOptions(
       topic == null ? 'is missing' : 'is given together with `topics`',
       'either `topic` or `topics`',
     );
+  if (options.batchHandler != null && options.handler != null)
+    return invalid('batchHandler', 'is given together with `handler`', 'either `handler` or `batchHandler`');
+  if (options.batchHandler == null && options.maxBatchSize != null)
+    return invalid('maxBatchSize', 'is given without `batchHandler`', 'both options, or neither');
   const member =
     options.member ??
     (hostname()
@@ -186,6 +197,7 @@ export function checkOptions(
     schema: options.schema ?? undefined,
     username: username && username !== 'default' ? username : undefined,
     startFrom: options.startFrom ?? undefined,
+    maxBatchSize: whole(options.maxBatchSize) ?? CONSUMER_LIMITS.defaultBatchSize,
     maxInFlight: whole(options.maxInFlight),
     handlerTimeoutMs: whole(options.handlerTimeoutMs),
     maxPrefetch: whole(options.maxPrefetch),

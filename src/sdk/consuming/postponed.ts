@@ -1,6 +1,7 @@
 /** The pending entries of a queue that wait at the broker for an attempt. Only their ids are kept here. */
 import { pauseMs } from '../../core/primitives/instant.ts';
 import type { RetryPolicy } from '../../core/streams/session-messages.ts';
+import type { MemberSettings } from './delivery.ts';
 import { CONSUMER_LIMITS } from './limits.ts';
 import type { Attempts, Pending } from './queue-store.ts';
 
@@ -25,6 +26,13 @@ export class Postponed {
   /** Entries that may have crashed a process. Their attempts are recorded at the broker before the handler runs. */
   suspects: Waiting[] = [];
   #others: Waiting[] = [];
+  readonly #mostSuspects: number;
+  readonly #hasTrials: boolean;
+
+  constructor({ maxBatchSize, retriesForEver }: MemberSettings) {
+    this.#mostSuspects = CONSUMER_LIMITS.suspectsPerQueue * maxBatchSize;
+    this.#hasTrials = !retriesForEver;
+  }
 
   get size(): number {
     return this.suspects.length + this.#others.length;
@@ -42,9 +50,11 @@ export class Postponed {
     let unattempted = 0;
     for (const { entryId, attempts, isOpen, idleMs } of pending) {
       if (attempts === 0) unattempted += 1;
-      const mayHaveRun = wasAbandoned && (attempts > 0 || unattempted <= CONSUMER_LIMITS.suspectsPerQueue);
+      const mayHaveRun = wasAbandoned && (attempts > 0 || unattempted <= this.#mostSuspects);
       const isSuspect =
-        (isOpen || mayHaveRun || suspected.has(entryId)) && !(isOrdered && this.#others.length > 0);
+        this.#hasTrials &&
+        (isOpen || mayHaveRun || suspected.has(entryId)) &&
+        !(isOrdered && this.#others.length > 0);
       const dueMs = attempts === 0 || isOpen ? nowMs : nowMs + retryDelayMs(retry, attempts) - idleMs;
       (isSuspect ? this.suspects : this.#others).push({ entryId, attempts, isOpen, dueMs });
     }

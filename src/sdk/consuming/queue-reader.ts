@@ -2,19 +2,21 @@
  * Reads one queue, from its claim to its release. Only one step runs at the broker at a time, so the steps need no
  * locks. `#nextStep` sets their priority. The `MasterReader` claims the queue, renews its lease and wakes it.
  */
-import { commandLine } from '../../core/primitives/command-line.ts';
-import { counted, durationText } from '../../core/primitives/figure-text.ts';
+import { durationText } from '../../core/primitives/figure-text.ts';
 import type { Instant } from '../../core/primitives/instant.ts';
 import type { Refusal } from '../../core/primitives/refusal.ts';
 import { isSubscribed } from '../../core/primitives/tags.ts';
 import { isLater } from '../../core/streams/entry-ids.ts';
-import { deadLettersKey, missedByConsumersNote, streamKey } from '../../core/streams/keys.ts';
+import { streamKey } from '../../core/streams/keys.ts';
 import { firstGenerationOf, STALE_GENERATION } from '../../core/streams/ownership-scripts.ts';
 import type { Queue } from '../../core/streams/session-messages.ts';
+import { becomesDeadLetter, type FailureKind } from './batches.ts';
 import type { PooledQueue, Room, Trial } from './handler-pool.ts';
 import type { Lease } from './lease.ts';
 import { CONSUMER_LIMITS } from './limits.ts';
 import { Postponed, retryDelayMs, type Waiting } from './postponed.ts';
+import { fetchEntries, wantedEntries } from './queue-fetch.ts';
+import { nameOf, QueueReports } from './queue-reports.ts';
 import type { Claimed, EndedClaim, Hold, Pending, QueueStore, Renewal, Taken } from './queue-store.ts';
 import { type Job, type MemberContext, QueueWork } from './queue-work.ts';
 import type { TakeSize } from './take-size.ts';
@@ -63,7 +65,8 @@ export class QueueReader implements PooledQueue {
   readonly #context: MemberContext;
   readonly #host: QueueHost;
   readonly #work: QueueWork;
-  readonly #postponed = new Postponed();
+  readonly #postponed: Postponed;
+  readonly #reports: QueueReports;
   /** `draining`: fetched messages may still start. `stopping`: only running handlers finish. */
   #stage: 'reading' | 'draining' | 'stopping' | 'ended' = 'reading';
   #isOrdered = false;
@@ -79,7 +82,7 @@ export class QueueReader implements PooledQueue {
   #wasAbandoned = false;
   #keepsClaim = false;
   #trial: Trial | null = null;
-  #lastTake = { count: 0, bytesEach: 1, wasNew: true };
+  #lastFetch = { count: 0, bytesEach: 1, wasNew: true };
   #alarm: { readonly atMs: number; readonly cancel: () => void } | null = null;
   #cancelStageTimer: () => void = () => undefined;
 
@@ -88,11 +91,14 @@ export class QueueReader implements PooledQueue {
     this.stream = streamKey(context.settings.cluster, place.topic, place.queue);
     this.#context = context;
     this.#host = host;
+    this.#postponed = new Postponed(context.settings);
+    this.#reports = new QueueReports(place, context);
     this.#work = new QueueWork(place, context, {
       generationAt: (now) => this.#generationAt(now),
       isOwner: () => this.#generation !== null,
+      isOrdered: () => this.#isOrdered,
       onLateSuccesses: (jobs) => host.onLateSuccesses(this.stream, this.#isOrdered, jobs),
-      onJobEnded: (wasSkipped) => {
+      onJobsEnded: (wasSkipped) => {
         if (wasSkipped && this.#tenure !== null) this.#tenure.needsListing = true;
         if (this.#isOrdered) context.pool.offer(this);
         context.pool.advanceSoon(this);
@@ -192,11 +198,10 @@ export class QueueReader implements PooledQueue {
   /** The renewal of this claim, with the entries fetched before `takenBeforeMs`. Null without a claim. */
   renewal(takenBeforeMs: number): Renewal | null {
     if (this.#tenure === null) return null;
-    const jobs = this.#work.currentJobs().filter(({ takenAtMs }) => takenAtMs < takenBeforeMs);
     return {
       stream: this.stream,
       generation: this.#tenure.generation,
-      entryIds: jobs.map(({ entryId }) => entryId),
+      entryIds: this.#work.entriesToTouch(takenBeforeMs),
     };
   }
 
@@ -232,7 +237,7 @@ export class QueueReader implements PooledQueue {
       : `${lease.describe()} Another member took the queue, or an operator rewound or skipped the group.`;
     const problem: Refusal = {
       code: 'staleGeneration',
-      message: `This member lost ${this.#name()}: the master no longer has its claim of generation ${this.#generation}. ${cause} Unacknowledged messages that the queue still holds are delivered again.`,
+      message: `This member lost ${nameOf(this.place)}: the master no longer has its claim of generation ${this.#generation}. ${cause} Unacknowledged messages that the queue still holds are delivered again.`,
     };
     this.#generation = null;
     this.disconnect();
@@ -275,14 +280,12 @@ export class QueueReader implements PooledQueue {
     }
   }
 
-  beginNext(): boolean {
-    const job = this.#work.ready[0];
-    if (job === undefined || this.#isOrderInTheWay()) return false;
+  beginNext(most: number): boolean {
+    if (this.#work.ready.length === 0 || this.#isOrderInTheWay()) return false;
     const now = this.#context.time.now();
     const generation = this.#generationAt(now);
     if (generation === null) return false;
-    this.#work.ready.shift();
-    this.#work.run(job, generation, now.monotonicMs, null);
+    this.#work.run(this.#work.takeBatch(most), generation, now.monotonicMs, null);
     return true;
   }
 
@@ -300,12 +303,13 @@ export class QueueReader implements PooledQueue {
   }
 
   #endHandOver(waitedMs: number): void {
-    const [first] = this.#work.running.keys();
+    const [run] = this.#work.running;
+    const first = run?.jobs[0];
     // `close` has a time limit of its own.
     if (first === undefined || this.#context.isClosing()) return;
     const problem: Refusal = {
       code: 'timedOut',
-      message: `The hand-over of ${this.#name()} has waited ${durationText(waitedMs)} for the handler of message ${first.message.id}, and goes on without it. The message comes again. Set \`handlerTimeoutMs\` if handlers need longer.`,
+      message: `The hand-over of ${nameOf(this.place)} has waited ${durationText(waitedMs)} for the handler of message ${first.message.id}, and goes on without it. The message comes again. Set \`handlerTimeoutMs\` if handlers need longer.`,
     };
     this.#context.tell(problem);
     this.#work.giveUpRunning(problem);
@@ -403,10 +407,15 @@ export class QueueReader implements PooledQueue {
     const { pool } = this.#context;
     const { ready, running, pace } = this.#work;
     const postponed = this.#postponed;
-    const { fewest, growth, most } = CONSUMER_LIMITS.entriesPerTake;
+    const batchSize = this.#context.settings.maxBatchSize;
     const atOnce = this.#isOrdered ? 1 : pool.limit;
-    const space = Math.min(atOnce + pace.at(now.monotonicMs) - running.size, 2 * most) - ready.length;
-    const wanted = Math.min(space, most, Math.max(fewest, growth * this.#lastTake.count));
+    const wanted = wantedEntries({
+      batchSize,
+      freeCalls: atOnce - running.size,
+      pace: pace.at(now.monotonicMs),
+      ready: ready.length,
+      lastFetched: this.#lastFetch.count,
+    });
     const due =
       this.#isOrdered && postponed.suspects.length > 0 ? 0 : postponed.countDue(now.monotonicMs, wanted);
     const hasNew =
@@ -418,12 +427,12 @@ export class QueueReader implements PooledQueue {
       return null;
     }
     // Retries and new messages alternate. Entries that were fetched earlier but never attempted go first.
-    const isNew = hasNew && (due === 0 || (postponed.isRetryNext && !this.#lastTake.wasNew));
+    const isNew = hasNew && (due === 0 || (postponed.isRetryNext && !this.#lastFetch.wasNew));
     const room = pool.reserve(this, {
       wanted: isNew ? wanted : due,
-      usableAtOnce: atOnce,
-      bytesEach: this.#lastTake.bytesEach,
-      mostBytes: this.#host.takeSize.bytes,
+      usableAtOnce: atOnce * batchSize,
+      bytesEach: this.#lastFetch.bytesEach,
+      mostBytes: batchSize > 1 ? Number.POSITIVE_INFINITY : this.#host.takeSize.bytes,
     });
     return room === null ? null : () => this.#fetch(tenure, isNew ? [] : postponed.remove(room.count), room);
   }
@@ -441,7 +450,7 @@ export class QueueReader implements PooledQueue {
     });
     this.#check(tenure);
     this.#work.handled.splice(0, handled.length);
-    this.#tellTrimmed(taken.trimmed);
+    this.#reports.tellTrimmed(taken.trimmed);
     return taken;
   }
 
@@ -449,10 +458,14 @@ export class QueueReader implements PooledQueue {
     const { pool, time } = this.#context;
     const wasNew = again.length === 0;
     if (wasNew) tenure.hasNews = false;
-    const sentMs = time.now().monotonicMs;
     let taken: Taken;
     try {
-      taken = await this.#take(tenure, again, room);
+      taken = await fetchEntries(again, room, {
+        context: this.#context,
+        takeSize: this.#host.takeSize,
+        take: (entries, part) => this.#take(tenure, entries, part),
+        mayGoOn: (now) => tenure === this.#tenure && this.#mayTake(now),
+      });
     } finally {
       pool.unreserve(room);
     }
@@ -465,14 +478,13 @@ export class QueueReader implements PooledQueue {
       pool.hold(job.bytes);
       this.#work.ready.push(job);
     }
-    this.#host.takeSize.note(bytes, nowMs - sentMs);
     const count = taken.entries.length;
-    this.#lastTake = {
+    this.#lastFetch = {
       count,
       wasNew,
-      bytesEach: bytes > 0 ? Math.ceil(bytes / count) : this.#lastTake.bytesEach,
+      bytesEach: bytes > 0 ? Math.ceil(bytes / count) : this.#lastFetch.bytesEach,
     };
-    if (bytes > 0) pool.offerLast(this);
+    if (bytes > 0) pool.offerFetched(this);
     this.#postponed.putBack(
       taken.rest.map(
         (entryId) => known.get(entryId) ?? { entryId, attempts: 0, isOpen: false, dueMs: nowMs },
@@ -501,9 +513,9 @@ export class QueueReader implements PooledQueue {
   #jobsOf(tenure: Tenure, { entries }: Taken, known: ReadonlyMap<string, Waiting>): readonly Job[] {
     const work = this.#work;
     const { group, queue } = this.place;
-    const takenAtMs = this.#context.time.now().monotonicMs;
+    const touchedAtMs = this.#context.time.now().monotonicMs;
     const jobs: Job[] = [];
-    work.nextBatch();
+    work.renewSignal();
     for (const { entryId, message, bytes } of entries) {
       if (typeof message === 'string' || !isSubscribed(this.#context.settings.tags, message)) {
         tenure.skipped.push(entryId);
@@ -517,7 +529,7 @@ export class QueueReader implements PooledQueue {
         if (this.#isOrdered) work.carried.clear();
       }
       const attempt = known.size === 0 ? 1 : (known.get(entryId)?.attempts ?? 0) + 1;
-      jobs.push({ entryId, message, bytes, takenAtMs, attempt, isCurrent: true, outcome: null, abort: null });
+      jobs.push({ entryId, message, bytes, touchedAtMs, attempt, isCurrent: true, outcome: null });
     }
     return jobs;
   }
@@ -532,7 +544,7 @@ export class QueueReader implements PooledQueue {
     // application that still runs.
     const ownIdleMs = Math.min(times.claimIdleMs, times.leaseMs);
     const { adopted, trimmed, others } = await tenure.store.adopt(tenure, times.claimIdleMs, ownIdleMs);
-    this.#tellTrimmed(trimmed);
+    this.#reports.tellTrimmed(trimmed);
     tenure.needsListing ||= adopted > 0;
     tenure.hasNews = true;
     tenure.isBlocked = false;
@@ -582,7 +594,7 @@ export class QueueReader implements PooledQueue {
     while (again.length > 0) {
       const take = {
         acknowledged: [],
-        again,
+        again: again.slice(0, CONSUMER_LIMITS.idsPerCall),
         count: 0,
         bytes: this.#host.takeSize.bytes,
         isOrdered: false,
@@ -594,7 +606,7 @@ export class QueueReader implements PooledQueue {
         const isKnown = typeof message !== 'string' && this.#work.recognizes(entryId, message);
         if (!isKnown && this.#isOrdered) return;
       }
-      again = rest;
+      again = rest.concat(again.slice(take.again.length));
     }
   }
 
@@ -610,8 +622,8 @@ export class QueueReader implements PooledQueue {
       this.#check(tenure);
       const [job] = this.#jobsOf(tenure, taken, new Map([[suspect.entryId, suspect]]));
       if (job === undefined) return;
-      if (suspect.isOpen && this.#isLast(suspect.attempts, false)) {
-        this.#work.file({ ...job, attempt: suspect.attempts }, { reason: CRASH_REASON, isFinal: true });
+      if (suspect.isOpen && this.#isLast(suspect.attempts, 'message')) {
+        this.#work.file({ ...job, attempt: suspect.attempts }, { reason: CRASH_REASON, kind: 'message' });
         return;
       }
       await tenure.store.note(tenure, [{ entryId: job.entryId, attempts: job.attempt, isOpen: true }]);
@@ -624,24 +636,21 @@ export class QueueReader implements PooledQueue {
       }
       isRunning = true;
       pool.hold(job.bytes);
-      this.#work.run(job, tenure.generation, now.monotonicMs, trial);
+      this.#work.run([job], tenure.generation, now.monotonicMs, trial);
     } finally {
       if (!isRunning) trial.end();
     }
   }
 
-  #isLast(attempt: number, isFinal: boolean): boolean {
-    const { maxAttempts, whenOrdered } = this.#context.retry();
-    return (isFinal || attempt >= maxAttempts) && !(this.#isOrdered && whenOrdered === 'wait');
+  #isLast(attempt: number, kind: FailureKind): boolean {
+    const { retry, settings } = this.#context;
+    return becomesDeadLetter({ kind, attempt, isOrdered: this.#isOrdered }, retry(), settings);
   }
 
   async #reportFailures(tenure: Tenure): Promise<void> {
     const jobs = this.#work.failed.slice(0, CONSUMER_LIMITS.idsPerCall);
     const areGone = await Promise.all(
-      jobs.map(
-        (job) =>
-          this.#isLast(job.attempt, job.outcome.isFinal) && this.#putAside(tenure, job, job.outcome.reason),
-      ),
+      jobs.map((job) => this.#isLast(job.attempt, job.outcome.kind) && this.#reports.putAside(tenure, job)),
     );
     const notes = jobs
       .filter((_, at) => !areGone[at])
@@ -654,7 +663,7 @@ export class QueueReader implements PooledQueue {
     const trimmed = new Set(notes.length > 0 ? await tenure.store.note(tenure, notes) : []);
     this.#check(tenure);
     this.#work.failed.splice(0, jobs.length);
-    this.#tellTrimmed(trimmed.size);
+    this.#reports.tellTrimmed(trimmed.size);
     if (this.#isOrdered) {
       tenure.needsListing ||= notes.length > 0;
       return;
@@ -663,24 +672,6 @@ export class QueueReader implements PooledQueue {
     for (const { reason: _, ...note } of notes)
       if (!trimmed.has(note.entryId))
         this.#postponed.add({ ...note, dueMs: nowMs + retryDelayMs(this.#context.retry(), note.attempts) });
-  }
-
-  /** Moves the message to the dead letters. Returns false if the entry is still pending. */
-  async #putAside(tenure: Tenure, job: Job, reason: string): Promise<boolean> {
-    const { settings, meter, tell } = this.#context;
-    const { topic, queue, group } = this.place;
-    const { entryId, attempt: attempts } = job;
-    const key = deadLettersKey(settings.cluster, topic, settings.consumerGroup);
-    const answer = await tenure.store.putAside(tenure, { key, entryId, queue, attempts, reason });
-    if (answer === 'trimmed') this.#tellTrimmed(1);
-    else if (answer === 'putAside') {
-      meter.count('deadLetters');
-      settings.onEvent({ type: 'deadLetter', id: job.message.id, ...this.place, attempts, reason });
-    } else if (answer === 'full') {
-      const message = `The dead letters of ${settings.consumerGroup} for topic ${topic} on ${group} are full, so message ${job.message.id} is tried again. Make room with \`pollux topic dead-letters resend\` or \`drop\`.`;
-      tell({ code: 'limitReached', message });
-    }
-    return answer !== 'full' && answer !== 'unable';
   }
 
   async #release(tenure: Tenure): Promise<void> {
@@ -696,31 +687,8 @@ export class QueueReader implements PooledQueue {
     return { generation, newestId, unhandled: fetched + Number(hasUnfetched) };
   }
 
-  /** The leader misses a Stream that is filled and deleted between two of its rounds, so it is told too. */
-  async #reportDeletion(tenure: Tenure, since: EndedClaim): Promise<void> {
-    const { settings, tell } = this.#context;
+  #reportDeletion(tenure: Tenure, since: EndedClaim): Promise<void> {
     tenure.groupGoneSince = null;
-    const note = missedByConsumersNote(settings.cluster, this.place.topic);
-    if (!(await tenure.store.noteDeletion(tenure, since, note))) return;
-    const lost = since.unhandled === 0 ? 'any messages' : `at least ${counted(since.unhandled, 'message')}`;
-    tell({
-      code: 'messagesTrimmed',
-      message: `The Stream of ${this.#name()} was deleted, with ${lost} that ${settings.consumerGroup} had not handled. Look for a FLUSHALL, FLUSHDB or DEL by another client, and for evicted_keys in the master's INFO. Reading goes on with new messages.`,
-    });
-  }
-
-  #tellTrimmed(count: number): void {
-    if (count === 0) return;
-    const backlog = commandLine('topic backlog', [this.place.topic], {
-      cluster: this.#context.settings.cluster,
-    });
-    this.#context.tell({
-      code: 'messagesTrimmed',
-      message: `${count === 1 ? '1 message was' : `${count} messages were`} removed from ${this.#name()} before ${this.#context.settings.consumerGroup} had handled all. Reading goes on. \`${backlog}\` shows whether a retention limit has dropped any.`,
-    });
-  }
-
-  #name(): string {
-    return `queue ${this.place.queue} of topic ${this.place.topic} on ${this.place.group}`;
+    return this.#reports.reportDeletion(tenure, since);
   }
 }

@@ -6,6 +6,7 @@
 import { setMaxListeners } from 'node:events';
 import { durationText } from '../../core/primitives/figure-text.ts';
 import type { Instant } from '../../core/primitives/instant.ts';
+import { sortedBy } from '../../core/primitives/lists.ts';
 import type { Refusal, Result } from '../../core/primitives/refusal.ts';
 import { tagOf } from '../../core/primitives/tags.ts';
 import type { Queue, RetryPolicy } from '../../core/streams/session-messages.ts';
@@ -14,9 +15,10 @@ import type { LeaseStandby, OpenBrokerLink, TimePort } from '../ports.ts';
 import { describeError } from '../sdk-event.ts';
 import type { Meter } from '../session.ts';
 import { type ReceivedMessage, traceOf } from '../stream-message.ts';
-import type { MemberSettings } from './delivery.ts';
+import { type FailureKind, handlerFailureKind } from './batches.ts';
+import type { Delivery, MemberSettings } from './delivery.ts';
 import { type HandlerPool, Pace, type Trial } from './handler-pool.ts';
-import type { ConsumerTimes } from './limits.ts';
+import { CONSUMER_LIMITS, type ConsumerTimes } from './limits.ts';
 import type { Attempts } from './queue-store.ts';
 
 /** What all queues of a member share. */
@@ -33,14 +35,14 @@ export type MemberContext = {
   tell(problem: Refusal): void;
 };
 
-/** `isFinal`: another attempt would end in the same way. */
-type Failure = { readonly reason: string; readonly isFinal: boolean };
+type Failure = { readonly reason: string; readonly kind: FailureKind };
 
 export type Job = {
   readonly entryId: string;
   readonly message: ReceivedMessage;
   readonly bytes: number;
-  readonly takenAtMs: number;
+  /** When the entry was fetched, or its idle time at the broker was last reset. */
+  touchedAtMs: number;
   readonly attempt: number;
   /**
    * Whether the job was read under the current claim. Only such a job is reported to the broker, because a new master
@@ -48,14 +50,18 @@ export type Job = {
    */
   isCurrent: boolean;
   outcome: 'handled' | Failure | null;
-  abort: AbortController | null;
 };
 
-/** A job whose schema or handler is under way. */
+export type FailedJob = Job & { readonly outcome: Failure };
+
+/** A batch whose schema or handler is under way. */
 type Run = {
+  /** The schema may take jobs out, before the handler is called. */
+  jobs: readonly Job[];
   readonly beganMs: number;
   readonly trial: Trial | null;
-  readonly cancelLimit: (() => void) | null;
+  cancelLimit: (() => void) | null;
+  abort: AbortController | null;
 };
 
 type Owner = {
@@ -63,20 +69,24 @@ type Owner = {
   generationAt(now: Instant): number | null;
   /** False once the queue is lost or released. */
   isOwner(): boolean;
-  /** `wasSkipped`: the job has no outcome, and the entry has to be fetched again. */
-  onJobEnded(wasSkipped: boolean): void;
+  isOrdered(): boolean;
+  /** `wasSkipped`: a job has no outcome, and its entry has to be fetched again. */
+  onJobsEnded(wasSkipped: boolean): void;
   /** Called for jobs that succeeded too late to be acknowledged with one of this member's fetches. */
   onLateSuccesses(jobs: readonly Job[]): void;
 };
 
 const errorOf = ({ code, message }: Refusal): Error => Object.assign(new Error(message), { code });
 
+const isSettled = (parsed: ReturnType<typeof parseBody>): parsed is Result<unknown> =>
+  !(parsed instanceof Promise);
+
 export class QueueWork {
   readonly pace: Pace;
   readonly ready: Job[] = [];
   readonly handled: Job[] = [];
-  readonly failed: (Job & { readonly outcome: Failure })[] = [];
-  readonly running = new Map<Job, Run>();
+  readonly failed: FailedJob[] = [];
+  readonly running = new Set<Run>();
   /** Corrected attempt counts to write to the broker, for attempts that were recorded in advance but do not count. */
   readonly uncounted: Attempts[] = [];
   /** Started jobs carried over from an earlier claim of the queue, by entry id, until their entries are read again. */
@@ -94,8 +104,26 @@ export class QueueWork {
   }
 
   currentJobs(): readonly Job[] {
-    const jobs = [...this.ready, ...this.running.keys(), ...this.handled, ...this.failed];
+    const running = [...this.running].flatMap((run) => run.jobs);
+    const jobs = [...this.ready, ...running, ...this.handled, ...this.failed];
     return jobs.filter((job) => job.isCurrent);
+  }
+
+  /**
+   * The entries whose idle time a renewal resets, so that no consumer of an earlier release takes them over. Each costs
+   * the master a command, so the many entries of batches are reset less often, and in turns.
+   */
+  entriesToTouch(takenBeforeMs: number): readonly string[] {
+    const { settings, times, time } = this.#context;
+    const hasBatches = settings.maxBatchSize > 1;
+    const beforeMs = hasBatches ? takenBeforeMs - times.claimIdleMs / 3 : takenBeforeMs;
+    let jobs = this.currentJobs().filter(({ touchedAtMs }) => touchedAtMs < beforeMs);
+    if (hasBatches) {
+      const nowMs = time.now().monotonicMs;
+      jobs = sortedBy(jobs, ({ touchedAtMs }) => touchedAtMs).slice(0, CONSUMER_LIMITS.idsPerCall);
+      for (const job of jobs) job.touchedAtMs = nowMs;
+    }
+    return jobs.map(({ entryId }) => entryId);
   }
 
   /** Called when the claim has ended. Keeps the started jobs, so that a new claim can recognise them. */
@@ -132,22 +160,22 @@ export class QueueWork {
   }
 
   /**
-   * Starts a new abort signal. A batch shares one: a signal for each message is slow, and a single signal would
+   * Starts a new abort signal. The messages of a fetch share one: a signal for each message is slow, and a single signal would
    * accumulate listeners for ever.
    */
-  nextBatch(): void {
+  renewSignal(): void {
     this.#abort = null;
   }
 
   abortRunning(reason: Refusal): void {
-    this.nextBatch();
-    for (const { abort } of this.running.keys()) abort?.abort(errorOf(reason));
+    this.renewSignal();
+    for (const { abort } of this.running) abort?.abort(errorOf(reason));
   }
 
   /** Aborts the handlers, and waits no longer for them. They have not failed, so their messages lose no attempt. */
   giveUpRunning(reason: Refusal): void {
     this.abortRunning(reason);
-    for (const job of [...this.running.keys()]) this.#giveUp(job, null);
+    for (const run of [...this.running]) this.#giveUp(run, null);
   }
 
   file(job: Job, outcome: 'handled' | Failure): void {
@@ -157,123 +185,187 @@ export class QueueWork {
     else this.failed.push({ ...job, outcome });
   }
 
-  /** Runs a job's schema and handler. The job's bytes must already be counted with `pool.hold`. */
-  run(job: Job, generation: number, nowMs: number, trial: Trial | null): void {
+  /** Takes the next batch out of `ready`. A retry runs alone, so that its failure can be blamed on it. */
+  takeBatch(most: number): readonly Job[] {
+    const { ready } = this;
+    if (this.#context.settings.retriesForEver) return ready.splice(0, most);
+    let count = 0;
+    while (count < most && ready[count]?.attempt === 1) count += 1;
+    return ready.splice(0, Math.max(1, count));
+  }
+
+  /** Runs the schema and the handler on a batch. The jobs' bytes must already be counted with `pool.hold`. */
+  run(jobs: readonly Job[], generation: number, nowMs: number, trial: Trial | null): void {
     const { pool, settings, time } = this.#context;
-    const limitMs = settings.handlerTimeoutMs;
-    const cancelLimit = limitMs === undefined ? null : time.after(limitMs, () => this.#timeOut(job, limitMs));
-    this.running.set(job, { beganMs: nowMs, trial, cancelLimit });
-    pool.handlerBegan(nowMs);
-    if (settings.schema === undefined) {
-      this.#callHandler(job, undefined, generation, trial);
+    const { schema, handlerTimeoutMs: limitMs } = settings;
+    const run: Run = { jobs, beganMs: nowMs, trial, cancelLimit: null, abort: null };
+    if (limitMs !== undefined) run.cancelLimit = time.after(limitMs, () => this.#timeOut(run, limitMs));
+    this.running.add(run);
+    pool.handlerBegan(nowMs, jobs.length);
+    if (schema === undefined) {
+      this.#callHandler(run, null, generation);
       return;
     }
-    const parsed = parseBody(settings.schema, job.message.body);
-    if (parsed instanceof Promise) void parsed.then((result) => this.#runParsed(job, result, trial));
-    else this.#runParsed(job, parsed, trial);
+    const parsed = jobs.map(({ message }) => parseBody(schema, message.body));
+    if (parsed.every(isSettled)) this.#runParsed(run, parsed);
+    else void Promise.all(parsed).then((results) => this.#runParsed(run, results));
   }
 
   /** Checks the lease again before calling the handler, because an asynchronous schema may have outlasted it. */
-  #runParsed(job: Job, parsed: Result<unknown>, trial: Trial | null): void {
-    const isWanted = job.isCurrent && this.running.has(job);
+  #runParsed(run: Run, parsed: readonly Result<unknown>[]): void {
+    const values = this.running.has(run) ? this.#keepValid(run, parsed) : [];
+    const isWanted = values.length > 0 && run.jobs.every(({ isCurrent }) => isCurrent);
     const generation = isWanted ? this.#owner.generationAt(this.#context.time.now()) : null;
-    if (!parsed.ok) {
-      const { code, message } = parsed.refusal;
-      this.#context.tell({
-        code,
-        message: `Message ${job.message.id} of topic ${this.#place.topic}: ${message}`,
-      });
-      this.#end(job, { reason: describeError(`${code}: ${message}`), isFinal: true });
-    } else if (generation === null) this.#end(job, null);
-    else this.#callHandler(job, parsed.value, generation, trial);
+    if (generation === null) this.#end(run, null);
+    else this.#callHandler(run, values, generation);
   }
 
-  #callHandler(job: Job, value: unknown, generation: number, trial: Trial | null): void {
-    const { topic, group, queue } = this.#place;
-    const { id, key, body, properties, bornWallMs } = job.message;
-    const { entryId, attempt } = job;
-    const { handler, handlerTimeoutMs } = this.#context.settings;
-    // With a time limit, each handler needs its own signal, so that a timeout aborts only that handler.
+  /** Takes the jobs that must not reach the handler out of the run, and returns the values of the others. */
+  #keepValid(run: Run, parsed: readonly Result<unknown>[]): readonly unknown[] {
+    const nowMs = this.#context.time.now().monotonicMs;
+    // In an ordered queue, an invalid message ends the batch. It fails only once those before it are handled.
+    const invalidAt = this.#owner.isOrdered() ? parsed.findIndex(({ ok }) => !ok) : -1;
+    const inTurn = invalidAt < 0 ? parsed : parsed.slice(0, Math.max(1, invalidAt));
+    const valid: Job[] = [];
+    const values: unknown[] = [];
+    for (const [at, job] of run.jobs.entries()) {
+      const result = inTurn[at];
+      if (result?.ok) {
+        valid.push(job);
+        values.push(result.value);
+      } else
+        this.#settle(job, run, result === undefined ? null : this.#rejection(job, result.refusal), nowMs);
+    }
+    run.jobs = valid;
+    if (valid.length < parsed.length) this.#owner.onJobsEnded(inTurn.length < parsed.length);
+    return values;
+  }
+
+  #rejection(job: Job, { code, message }: Refusal): Failure {
+    this.#context.tell({
+      code,
+      message: `Message ${job.message.id} of topic ${this.#place.topic}: ${message}`,
+    });
+    return { reason: describeError(`${code}: ${message}`), kind: 'body' };
+  }
+
+  #callHandler(run: Run, values: readonly unknown[] | null, generation: number): void {
+    const { batchHandler, handlerTimeoutMs } = this.#context.settings;
+    // With a time limit, each call needs its own signal, so that a timeout aborts only that call.
     if (this.#abort === null || handlerTimeoutMs !== undefined) {
       this.#abort = new AbortController();
       setMaxListeners(0, this.#abort.signal);
     }
-    job.abort = this.#abort;
-    const { signal } = job.abort;
-    const trace = traceOf(properties);
+    run.abort = this.#abort;
+    const { signal } = run.abort;
     const fail = (error: unknown): void =>
-      this.#end(job, this.running.has(job) && !this.#isShutdown(error) ? this.#failure(job, error) : null);
-    if (attempt > 1) this.#context.meter.count('retried');
-    trial?.begun();
+      this.#end(run, this.#isFailure(run, error) ? this.#failure(run, error) : null);
+    for (const { attempt } of run.jobs) if (attempt > 1) this.#context.meter.count('retried');
+    run.trial?.begun();
     let ended: void | Promise<void>;
     try {
-      ended = handler({
-        id,
-        key,
-        tag: tagOf(job.message),
-        body,
-        properties,
-        bornWallMs,
-        topic,
-        group,
-        queue,
-        entryId,
-        attempt,
-        generation,
-        signal,
-        trace,
-        value,
-        ...(job.message.isResent && { isResent: true }),
-      });
+      ended = batchHandler(
+        run.jobs.map((job, at) => this.#deliveryOf(job, values?.[at], generation, signal)),
+      );
     } catch (error) {
       fail(error);
       return;
     }
-    if (typeof ended?.then === 'function') Promise.resolve(ended).then(() => this.#end(job, 'handled'), fail);
-    else this.#end(job, 'handled');
+    if (typeof ended?.then === 'function') Promise.resolve(ended).then(() => this.#end(run, 'handled'), fail);
+    else this.#end(run, 'handled');
   }
 
-  /** An AbortError during `close` is no failure: applications often abort their own requests when they shut down. */
-  #isShutdown(error: unknown): boolean {
-    return this.#context.isClosing() && error instanceof Error && error.name === 'AbortError';
+  #deliveryOf(
+    { message, entryId, attempt }: Job,
+    value: unknown,
+    generation: number,
+    signal: AbortSignal,
+  ): Delivery {
+    const { topic, group, queue } = this.#place;
+    const { id, key, body, properties, bornWallMs } = message;
+    return {
+      id,
+      key,
+      tag: tagOf(message),
+      body,
+      properties,
+      bornWallMs,
+      topic,
+      group,
+      queue,
+      entryId,
+      attempt,
+      generation,
+      signal,
+      trace: traceOf(properties),
+      value,
+      ...(message.isResent && { isResent: true }),
+    };
   }
 
-  #failure({ message: { id }, attempt }: Job, error: unknown): Failure {
+  /** Whether the handler's error costs its messages an attempt. */
+  #isFailure(run: Run, error: unknown): boolean {
+    if (!this.running.has(run)) return false;
+    // A handler that obeys its signal in a failover must not have its whole batch retried one by one.
+    if (run.abort?.signal.aborted && (run.jobs.length > 1 || this.#context.settings.retriesForEver))
+      return false;
+    // Applications often abort their own requests when they shut down.
+    return !(this.#context.isClosing() && error instanceof Error && error.name === 'AbortError');
+  }
+
+  #failure({ jobs }: Run, error: unknown): Failure {
     const { group, queue } = this.#place;
-    this.#context.settings.onEvent({ type: 'handlerFailed', id, group, queue, error, attempt });
-    return { reason: describeError(error), isFinal: false };
+    const [first] = jobs;
+    if (first !== undefined)
+      this.#context.settings.onEvent({
+        type: 'handlerFailed',
+        id: first.message.id,
+        group,
+        queue,
+        error,
+        attempt: first.attempt,
+        ...(jobs.length > 1 && { batchSize: jobs.length }),
+      });
+    return { reason: describeError(error), kind: handlerFailureKind(jobs.length) };
   }
 
-  #timeOut(job: Job, limitMs: number): void {
+  #timeOut(run: Run, limitMs: number): void {
     const message = `The handler did not end within ${durationText(limitMs)} (\`handlerTimeoutMs\`).`;
     const error = errorOf({ code: 'timedOut', message });
-    job.abort?.abort(error);
-    this.#giveUp(job, this.#failure(job, error));
+    run.abort?.abort(error);
+    this.#giveUp(run, this.#failure(run, error));
   }
 
   /** Stops waiting for a handler. It cannot be killed, so the pool counts it until it ends. */
-  #giveUp(job: Job, outcome: Failure | null): void {
+  #giveUp(run: Run, outcome: Failure | null): void {
     this.#context.pool.countGivenUp(1);
-    this.#end(job, outcome);
+    this.#end(run, outcome);
   }
 
-  /** Called twice for a job that was given up: at that moment, and when its handler finally ends. */
-  #end(job: Job, outcome: Job['outcome']): void {
-    const { pool, meter, time } = this.#context;
-    const run = this.running.get(job);
-    if (run === undefined) {
+  /** Called twice for a run that was given up: at that moment, and when its handler finally ends. */
+  #end(run: Run, outcome: Job['outcome']): void {
+    const { pool, time } = this.#context;
+    const { jobs } = run;
+    if (!this.running.delete(run)) {
       pool.countGivenUp(-1);
-      if (outcome === 'handled') this.#owner.onLateSuccesses([job]);
+      if (outcome === 'handled') this.#owner.onLateSuccesses(jobs);
       return;
     }
-    const { beganMs, trial, cancelLimit } = run;
     const nowMs = time.now().monotonicMs;
-    cancelLimit?.();
-    this.running.delete(job);
-    this.pace.add(nowMs);
-    pool.handlerEnded(nowMs);
+    run.cancelLimit?.();
+    // A run whose messages were all invalid has made progress too.
+    const progress = Math.max(1, jobs.length);
+    this.pace.add(nowMs, progress);
+    pool.handlerEnded(nowMs, progress);
+    for (const job of jobs) this.#settle(job, run, outcome, nowMs);
+    run.trial?.end();
+    if (outcome === 'handled' && !this.#owner.isOwner()) this.#owner.onLateSuccesses(jobs);
+    this.#owner.onJobsEnded(outcome === null && jobs.length > 0);
+  }
+
+  #settle(job: Job, { beganMs, trial }: Run, outcome: Job['outcome'], nowMs: number): void {
+    const { pool, meter } = this.#context;
     pool.drop(job.bytes);
-    trial?.end();
     if (outcome === null) {
       this.carried.delete(job.entryId);
       if (trial !== null && job.isCurrent)
@@ -281,9 +373,6 @@ export class QueueWork {
     } else {
       meter.record(outcome === 'handled' ? 'succeeded' : 'failed', nowMs - beganMs, job.message.body.length);
       this.file(job, outcome);
-      if (outcome === 'handled' && !job.isCurrent && !this.#owner.isOwner())
-        this.#owner.onLateSuccesses([job]);
     }
-    this.#owner.onJobEnded(outcome === null);
   }
 }

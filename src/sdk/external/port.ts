@@ -19,6 +19,8 @@ export const EXTERNAL_LIMITS = {
   /** The shortest long poll that RocketMQ's proxy accepts, and its largest batch. */
   pollMs: 5_000,
   popBatch: 32,
+  /** Each message that a consumer holds costs RocketMQ a request and a write in each third of `invisibleMs`. */
+  poppedMessages: 2_048,
   reopenPauseMs: { first: 200, longest: 5_000 },
 } as const;
 
@@ -91,6 +93,10 @@ export type Fetched = {
 export type Source = {
   /** How many messages to hold for each handler. */
   readonly aheadPerHandler: number;
+  /** The most messages to hold for all handlers together. */
+  readonly mostHeld: number;
+  /** Whether the last answers of the brokers suggest that the next fetch need not wait for a producer. */
+  hasBacklog(): boolean;
   /** Waits for messages. After a rejection the source is closed, and another is opened. */
   fetch(count: number): Promise<Fetched[]>;
   /** The queues that this member reads or holds messages of. */

@@ -34,6 +34,7 @@ const ignore = (): void => undefined;
 
 class RocketmqSource implements Source {
   readonly aheadPerHandler = 2;
+  readonly mostHeld = EXTERNAL_LIMITS.poppedMessages;
   readonly #library: RocketmqLibrary;
   readonly #place: Place;
   readonly #started: Started<SimpleConsumer>;
@@ -44,6 +45,8 @@ class RocketmqSource implements Source {
   readonly #polls = new Map<string, Promise<void>>();
   /** The error of each set whose last poll has failed. */
   readonly #failures = new Map<string, unknown>();
+  /** The sets whose last poll has brought as many messages as it asked for. */
+  readonly #backlogged = new Set<string>();
   readonly #arrived: Held[] = [];
   #onPollEnded = ignore;
   #isClosed = false;
@@ -76,6 +79,11 @@ class RocketmqSource implements Source {
     return this.#takeArrived();
   }
 
+  /** An ordered queue gives out nothing more until its fetched messages are acknowledged, so waiting is of no use. */
+  hasBacklog(): boolean {
+    return !this.#place.isOrdered && [...this.#backlogged].some((name) => !this.#failures.has(name));
+  }
+
   /** The messages beyond the limit stay compressed until the next fetch. */
   #takeArrived(): Fetched[] {
     const taken: Fetched[] = [];
@@ -104,6 +112,8 @@ class RocketmqSource implements Source {
       );
       const views = await client['receiveMessage'](request, queue, pollMs);
       this.#failures.delete(name);
+      if (views.length >= count) this.#backlogged.add(name);
+      else this.#backlogged.delete(name);
       this.#arrived.push(...views.map((view) => this.#hold(view)));
       if (this.#isClosed) this.#giveBack();
     };

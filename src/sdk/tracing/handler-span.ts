@@ -1,7 +1,10 @@
-/** Runs each call of a handler in a span of its own, as a child of the span that has sent the message. */
-import type { Context, Span, TextMapGetter } from '@opentelemetry/api';
+/**
+ * Runs each call of a handler in a span of its own. The span of a single message is a child of the span that has sent it.
+ * A batch has many senders, so its span begins a trace, and links to them.
+ */
+import type { Context, Link, Span, TextMapGetter } from '@opentelemetry/api';
 import { messageOf } from '../../core/primitives/error-message.ts';
-import type { Delivery, Handler } from '../consuming/delivery.ts';
+import type { BatchHandler, Delivery, Handler } from '../consuming/delivery.ts';
 import { describeError } from '../sdk-event.ts';
 import { onAbort } from '../signals.ts';
 import type { Properties } from '../stream-message.ts';
@@ -22,6 +25,12 @@ const GETTER: TextMapGetter<Properties> = {
 
 /** The conventions' value for an error without a type. */
 const OTHER_ERROR = '_OTHER';
+
+/** OpenTelemetry's SDK keeps this many links of a span by default. */
+const MOST_LINKS = 128;
+
+const senderContextOf = (telemetry: OpenTelemetry, { properties }: Delivery): Context =>
+  telemetry.propagation?.extract(EMPTY_CONTEXT, properties, GETTER) ?? EMPTY_CONTEXT;
 
 function failureOf(error: unknown): SpanFailure {
   if (!(error instanceof Error)) return { type: OTHER_ERROR, message: describeError(error) };
@@ -50,19 +59,27 @@ function startHandlerSpan(
   });
 }
 
+function linksToSenders(telemetry: OpenTelemetry, messages: readonly Delivery[]): Link[] {
+  const links: Link[] = [];
+  for (const message of messages) {
+    const sender = spanIn(senderContextOf(telemetry, message));
+    if (sender === undefined) continue;
+    links.push({ context: sender.spanContext(), attributes: { 'messaging.message.id': message.id } });
+    if (links.length === MOST_LINKS) break;
+  }
+  return links;
+}
+
 async function handleInSpan(
   telemetry: OpenTelemetry,
-  consumerGroup: string,
-  handler: Handler,
-  delivery: Delivery,
+  { parent, span }: { readonly parent: Context; readonly span: Span },
+  signal: AbortSignal,
+  handle: () => void | Promise<void>,
 ): Promise<void> {
-  const { properties, signal } = delivery;
-  const parent = telemetry.propagation?.extract(EMPTY_CONTEXT, properties, GETTER) ?? EMPTY_CONTEXT;
-  const span = startHandlerSpan(telemetry, parent, consumerGroup, delivery);
   // A span is exported only when it ends, and a handler that has timed out may never return.
   const stopWatching = onAbort(signal, () => endSpan(span, failureOf(signal.reason)));
   try {
-    await runIn(telemetry, withSpan(parent, span), () => handler(delivery));
+    await runIn(telemetry, withSpan(parent, span), handle);
     if (!signal.aborted) endSpan(span, null);
   } catch (error) {
     if (!signal.aborted) {
@@ -79,5 +96,27 @@ export const tracedHandler =
   (handler: Handler, consumerGroup: string): Handler =>
   (delivery) => {
     const telemetry = openTelemetry();
-    return telemetry === null ? handler(delivery) : handleInSpan(telemetry, consumerGroup, handler, delivery);
+    if (telemetry === null) return handler(delivery);
+    const parent = senderContextOf(telemetry, delivery);
+    const span = startHandlerSpan(telemetry, parent, consumerGroup, delivery);
+    return handleInSpan(telemetry, { parent, span }, delivery.signal, () => handler(delivery));
+  };
+
+export const tracedBatchHandler =
+  (handler: BatchHandler, consumerGroup: string): BatchHandler =>
+  (messages) => {
+    const telemetry = openTelemetry();
+    const [first] = messages;
+    if (telemetry === null || first === undefined) return handler(messages);
+    const span = startSpan(telemetry, {
+      type: 'process',
+      topic: first.topic,
+      parent: EMPTY_CONTEXT,
+      attributes: {
+        'messaging.consumer.group.name': consumerGroup,
+        'messaging.batch.message_count': messages.length,
+      },
+      links: linksToSenders(telemetry, messages),
+    });
+    return handleInSpan(telemetry, { parent: EMPTY_CONTEXT, span }, first.signal, () => handler(messages));
   };

@@ -6,10 +6,11 @@ import { deadLettersKey, ownerKey, streamKey } from '../../../src/core/streams/k
 import type {
   ConsumerAssignment,
   QueueSet,
+  RateShare,
   RetryPolicy,
   SessionReport,
 } from '../../../src/core/streams/session-messages.ts';
-import type { Delivery, MemberSettings } from '../../../src/sdk/consuming/delivery.ts';
+import type { BatchHandler, Delivery, Handler, MemberSettings } from '../../../src/sdk/consuming/delivery.ts';
 import { GroupMember } from '../../../src/sdk/consuming/group-member.ts';
 import type { LeaseStandby, OpenBrokerLink, TierPort } from '../../../src/sdk/ports.ts';
 import type { SdkEvent } from '../../../src/sdk/sdk-event.ts';
@@ -36,6 +37,10 @@ export const attemptsOf = ({ seen }: TestMember): string[] =>
   seen.map(({ body, attempt }) => `${body} ${attempt}`);
 export const hang = (): Promise<void> => gate().opened;
 
+/** A handler whose disk is full: it ends only when its signal is aborted, and then rejects. */
+export const untilAborted: BatchHandler = ([first]) =>
+  new Promise((_, reject) => first?.signal.addEventListener('abort', () => reject(first.signal.reason)));
+
 export function gate(): { readonly opened: Promise<void>; open(): void } {
   let open = (): void => undefined;
   const opened = new Promise<void>((resolve) => {
@@ -53,9 +58,12 @@ export const fieldsOf = (body: string): string[] => [
   body,
 ];
 
+type TestSettings = Partial<MemberSettings> & { readonly handler?: Handler };
+
 export class TestMember {
   readonly member: GroupMember;
   readonly seen: Delivery[] = [];
+  readonly batches: (readonly Delivery[])[] = [];
   readonly events: SdkEvent[] = [];
   report: SessionReport | null = null;
   orders: ConsumerAssignment;
@@ -63,11 +71,12 @@ export class TestMember {
   problems: readonly Refusal[] = [];
   /** Added to its wall clock. */
   skewMs = 0;
+  #share: RateShare | null = null;
   #suspension: ReturnType<typeof gate> | null = null;
 
   constructor(
     route: () => RouteAnswer,
-    settings: Partial<MemberSettings>,
+    settings: TestSettings,
     orders: Partial<ConsumerAssignment>,
     openStandby?: () => LeaseStandby,
   ) {
@@ -86,6 +95,7 @@ export class TestMember {
             routesIndex: route().revision.index,
             consumer,
             problems,
+            ...(this.#share && { shares: [this.#share] }),
           }),
         );
       },
@@ -114,6 +124,7 @@ export class TestMember {
         member: 'same-name',
         application: 'test',
         onEvent: (event) => void this.events.push(event),
+        maxBatchSize: 1,
         ...settings,
         times: {
           leaseMs: 2 * WAIT_LIMIT_MS,
@@ -124,10 +135,12 @@ export class TestMember {
           renewMs: 40,
           ...settings.times,
         },
-        handler: (delivery) => {
+        batchHandler: (messages) => {
           if (this.isSuspended) return new Promise(() => undefined);
-          this.seen.push(delivery);
-          return settings.handler?.(delivery);
+          this.seen.push(...messages);
+          this.batches.push(messages);
+          if (settings.batchHandler !== undefined) return settings.batchHandler(messages);
+          return messages[0] && settings.handler?.(messages[0]);
         },
       },
       {
@@ -160,6 +173,10 @@ export class TestMember {
 
   order(changes: Partial<ConsumerAssignment>): void {
     this.orders = { ...this.orders, ...changes };
+  }
+
+  limitRate(perSecond: number): void {
+    this.#share = { name: GROUP, perSecond, isLimit: true };
   }
 
   async sees(count: number): Promise<void> {
@@ -207,7 +224,7 @@ export async function startStage(t: TestContext, { order = false } = {}) {
       });
     },
     join: (
-      settings: Partial<MemberSettings> = {},
+      settings: TestSettings = {},
       orders: Partial<ConsumerAssignment> = {},
       openStandby?: () => LeaseStandby,
     ): TestMember => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { context, SpanKind, SpanStatusCode, trace } from '@opentelemetry/api';
 import { testDelivery } from '../../../src/sdk/test-delivery.ts';
-import { tracedHandler } from '../../../src/sdk/tracing/handler-span.ts';
+import { tracedBatchHandler, tracedHandler } from '../../../src/sdk/tracing/handler-span.ts';
 import { contextWith, customerIn, recordSpans, traceparentOf } from './recorder.ts';
 
 const SENDER = 'b7ad6b7169203331';
@@ -80,4 +80,24 @@ test('the span of a handler that hangs ends when its signal is aborted, and only
   release();
   await handled;
   assert.equal(spans[0]?.ends, 1);
+});
+
+test('a batch runs in one span, which links to the senders of its first messages', async (t) => {
+  const spans = recordSpans(t);
+  let activeId: string | undefined;
+  const handler = tracedBatchHandler(() => {
+    activeId = trace.getActiveSpan()?.spanContext().spanId;
+  }, 'billing');
+  const traced = testDelivery({ topic: 'orders', properties: { traceparent: traceparentOf(SENDER) } });
+  await handler([testDelivery({ topic: 'orders' }), ...Array.from({ length: 200 }, () => traced)]);
+  const [span = assert.fail('no span'), ...others] = spans;
+  assert.deepEqual(
+    [span.name, span.spanId, span.parentId, span.ends, others],
+    ['process orders', activeId, undefined, 1, []],
+  );
+  assert.equal(span.attributes['messaging.batch.message_count'], 201);
+  assert.deepEqual(
+    span.links?.map((link) => link.context.spanId),
+    new Array(128).fill(SENDER),
+  );
 });

@@ -204,7 +204,7 @@ export class ConsumerLife {
       retention: { keepAcknowledgedMs: keepMs },
     } as const;
     const groups = this.#plan.consumerGroups.map(
-      ({ name, isTopicDeclared, maxInFlight, ...retry }): Command => ({
+      ({ name, isTopicDeclared, maxInFlight, batches: _, ...retry }): Command => ({
         type: 'consumerGroup.add',
         ...common,
         name: consumerGroupName(name),
@@ -444,7 +444,13 @@ export class ConsumerLife {
         application: 'simulation',
         startFrom: 'earliest',
         times: MEMBER_TIMES,
-        handler: (delivery) => this.#handle(machine, { client: machine.name, consumerGroup, delivery }),
+        maxBatchSize: 1,
+        ...this.#plan.consumerGroups.find((group) => group.name === consumerGroup)?.batches,
+        batchHandler: (batch) =>
+          this.#handle(
+            machine,
+            batch.map((delivery) => ({ client: machine.name, consumerGroup, delivery, batch })),
+          ),
         onEvent: (event) => world.note(`${machine.name} ${JSON.stringify(event)}`),
       },
       machine,
@@ -465,19 +471,27 @@ export class ConsumerLife {
     if (outage !== undefined) this.#strike(outage, member);
   }
 
-  async #handle(machine: ClientMachine, call: HandlerCall): Promise<void> {
+  /** A batch takes as long as its slowest message, and fails if any of its messages is planned to. */
+  async #handle(machine: ClientMachine, calls: readonly HandlerCall[]): Promise<void> {
     const { world } = this.#life;
-    const { id, attempt, generation } = call.delivery;
-    const { takesMs, failures } = must(this.#handlings.get(id), 'a delivered message was sent');
-    world.note(`${machine.name} begins ${id}, attempt ${attempt}, generation ${generation}`);
-    this.#tell((oracle) => oracle.began?.(call));
+    const planOf = ({ delivery }: HandlerCall) =>
+      must(this.#handlings.get(delivery.id), 'a delivered message was sent');
+    for (const call of calls) {
+      const { id, attempt, generation } = call.delivery;
+      world.note(`${machine.name} begins ${id}, attempt ${attempt}, generation ${generation}`);
+      this.#tell((oracle) => oracle.began?.(call));
+    }
+    const takesMs = Math.max(...calls.map((call) => planOf(call).takesMs));
     if (takesMs > 0) await new Promise<void>((resolve) => machine.time.after(takesMs, resolve));
-    const hasSucceeded = this.#outcomes.of(call.consumerGroup, id).failed >= failures;
-    this.#tell((oracle) => oracle.ended?.(call, hasSucceeded));
-    world.count(hasSucceeded ? 'handled' : 'handlerFailed');
+    const hasSucceeded = calls.every(
+      (call) => this.#outcomes.of(call.consumerGroup, call.delivery.id).failed >= planOf(call).failures,
+    );
+    for (const call of calls) this.#tell((oracle) => oracle.ended?.(call, hasSucceeded));
+    world.count(hasSucceeded ? 'handled' : 'handlerFailed', calls.length);
+    if (calls.length > 1) world.count(hasSucceeded ? 'batchesHandled' : 'batchesFailed');
     if (takesMs > CONSUMER_TIMES.leaseMs) world.count('longHandlers');
     if (!hasSucceeded) throw new Error('as planned');
-    world.note(`${machine.name} has handled ${id}`);
+    world.note(`${machine.name} has handled ${calls.map(({ delivery }) => delivery.id).join(', ')}`);
   }
 
   /** The SDK would take a violation for a failure of the handler. */

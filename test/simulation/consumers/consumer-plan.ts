@@ -70,6 +70,8 @@ export const consumerPlanSchema = failoverPlanSchema.extend({
       maxAttempts: z.int().min(1),
       whenOrdered: z.enum(['wait', 'putAside']),
       maxInFlight: z.int().min(1),
+      /** How its members handle batches. Without this, they handle single messages. */
+      batches: z.strictObject({ maxBatchSize: z.int().min(1), retriesForEver: z.boolean() }).optional(),
     }),
   ),
   events: z.array(eventSchema),

@@ -109,6 +109,35 @@ const OF_CONSUMERS: readonly Mutant[] = [
   },
 ].map((mutant) => ({ ...mutant, profile: 'consumers' }));
 
+const BATCHES = 'src/sdk/consuming/batches.ts';
+
+const OF_BATCHES: readonly Mutant[] = [
+  {
+    name: 'blame-each-message-of-a-failed-batch',
+    file: BATCHES,
+    find: 'batchSize > 1 ?',
+    replace: 'batchSize < 0 ?',
+  },
+  {
+    name: 'put-aside-what-is-retried-for-ever',
+    file: BATCHES,
+    find: ' && !retriesForEver',
+    replace: '',
+  },
+  {
+    name: 'batch-the-newest-messages-first',
+    file: 'src/sdk/consuming/queue-work.ts',
+    find: 'ready.splice(0, most)',
+    replace: 'ready.splice(-most)',
+  },
+  {
+    name: 'acknowledge-more-than-the-handler-got',
+    file: 'src/sdk/consuming/queue-work.ts',
+    find: 'run.jobs.map(',
+    replace: 'run.jobs.slice(0, 3).map(',
+  },
+].map((mutant) => ({ ...mutant, profile: 'batches' }));
+
 const PHASES = 'src/brokers/streams/changes/phases.ts';
 const WRITE_COMMAND = 'src/brokers/streams/client/write-command.ts';
 
@@ -145,4 +174,4 @@ const OF_QUEUE_CHANGES: readonly Mutant[] = [
   },
 ].map((mutant) => ({ ...mutant, profile: 'queue-changes', seeds: 60 }));
 
-export const CONSUMER_MUTANTS: readonly Mutant[] = [...OF_CONSUMERS, ...OF_QUEUE_CHANGES];
+export const CONSUMER_MUTANTS: readonly Mutant[] = [...OF_CONSUMERS, ...OF_BATCHES, ...OF_QUEUE_CHANGES];

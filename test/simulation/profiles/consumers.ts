@@ -1,5 +1,6 @@
 /** Runs with consumers; `../consumers/README.md` says what happens in them and what is judged. */
 
+import { drawBatchPlan } from '../consumers/batch-plan.ts';
 import { type ConsumerPlan, consumerPlanSchema, drawConsumerPlan } from '../consumers/consumer-plan.ts';
 import { drawQueueChangePlan } from '../consumers/queue-change-plan.ts';
 import type { PreparedLife, Profile } from './profile.ts';
@@ -58,5 +59,21 @@ export const queueChanges: Profile = {
     failovers: 0.04,
   },
   prepare: (seed) => prepared(drawQueueChangePlan(seed)),
+  resume: consumers.resume,
+};
+
+export const batches: Profile = {
+  name: 'batches',
+  mustHappen: {
+    batchesHandled: 2,
+    batchesFailed: 0.4,
+    putAside: 0.1,
+    queuesHandedOver: 1,
+    deliveredAgain: 0.05,
+    orderJudged: 3,
+    keyOrderJudged: 0.5,
+    failovers: 0.02,
+  },
+  prepare: (seed) => prepared(drawBatchPlan(seed)),
   resume: consumers.resume,
 };

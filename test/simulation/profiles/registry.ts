@@ -4,7 +4,7 @@ import { must } from '../../../src/core/primitives/assert.ts';
 import { recoveries } from '../recoveries/recovery-life.ts';
 import { streamsOf } from '../world/streams.ts';
 import { consensus } from './consensus.ts';
-import { consumers, queueChanges } from './consumers.ts';
+import { batches, consumers, queueChanges } from './consumers.ts';
 import { detection } from './detection.ts';
 import { failover } from './failover.ts';
 import { heartbeats } from './heartbeats.ts';
@@ -27,7 +27,8 @@ const PROFILES: readonly { readonly profile: Profile; readonly weight: number }[
   { profile: members, weight: 0.5 },
   { profile: queueChanges, weight: 0.0625 },
   { profile: rotations, weight: 0.03125 },
-  { profile: consumers, weight: 0.25 },
+  { profile: consumers, weight: 0.1875 },
+  { profile: batches, weight: 0.0625 },
   { profile: failover, weight: 0.625 },
   { profile: serverChanges, weight: 0.125 },
   { profile: detection, weight: 0.125 },

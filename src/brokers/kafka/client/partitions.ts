@@ -79,7 +79,7 @@ export const listOffsets = (
 
 /**
  * Fetches from partitions of one topic. At each leader, the first partition that has records returns at least one
- * batch, even if the batch exceeds the byte limits.
+ * batch, even if the batch exceeds the byte limits. `isBehind` says that the partition has further records to read.
  */
 export const fetchRecords = (
   client: KafkaClient,
@@ -89,7 +89,7 @@ export const fetchRecords = (
     partitionMaxBytes = maxBytes,
     waitMs = 0,
   }: { readonly maxBytes: number; readonly partitionMaxBytes?: number; readonly waitMs?: number },
-): Promise<(FetchedRecords | Error)[]> =>
+): Promise<((FetchedRecords & { readonly isBehind: boolean }) | Error)[]> =>
   atLeaders(wanted, async (address, led) => {
     const { library } = client;
     const { topic, topicId } = orThrow(led[0]);
@@ -118,9 +118,10 @@ export const fetchRecords = (
     return ({ partition, from }) => {
       const part = parts.get(partition);
       // A client that is over its quota gets an empty answer.
-      if (part === undefined) return { records: [], next: from, wallMs: null };
+      if (part === undefined) return { records: [], next: from, wallMs: null, isBehind: false };
       client.check(part, 'Read', `topic ${topic}`);
-      return decoder.committedRecords(part, { topic, partition, from });
+      const fetched = decoder.committedRecords(part, { topic, partition, from });
+      return { ...fetched, isBehind: fetched.next < part.lastStableOffset };
     };
   });
 

@@ -28,6 +28,8 @@ type Cursor = {
   buffered: StoredRecord[];
   /** The offsets of the records that were taken but are not acknowledged yet, oldest first. */
   pending: Set<number>;
+  /** Whether the last fetch ended before the partition did. */
+  isBehind: boolean;
   isFetching: boolean;
   failures: number;
   retryAtMs: number;
@@ -65,6 +67,7 @@ export class Fetcher {
           next: committed,
           buffered: [],
           pending: new Set(),
+          isBehind: false,
           isFetching: false,
           failures: 0,
           retryAtMs: 0,
@@ -81,6 +84,12 @@ export class Fetcher {
 
   partitions(): number[] {
     return [...this.#cursors].map(({ place }) => place.partition).sort((one, other) => one - other);
+  }
+
+  hasBacklog(): boolean {
+    return [...this.#cursors].some(
+      ({ buffered, isBehind, failures }) => buffered.length > 0 || (isBehind && failures === 0),
+    );
   }
 
   hasFailures(): boolean {
@@ -160,7 +169,8 @@ export class Fetcher {
       try {
         if (isKafkaError(outcomes[at], 'OFFSET_OUT_OF_RANGE')) await this.#resetToOldest(cursor);
         else {
-          const { records, next } = orThrow(outcomes[at]);
+          const { records, next, isBehind } = orThrow(outcomes[at]);
+          cursor.isBehind = isBehind;
           cursor.buffered = records.reverse();
           cursor.next = next === 0 ? cursor.next : next;
         }

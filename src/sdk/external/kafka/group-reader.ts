@@ -80,6 +80,10 @@ export class GroupReader {
     return this.#fetcher?.take(count) ?? [];
   }
 
+  hasBacklog(): boolean {
+    return this.#fetcher?.hasBacklog() ?? false;
+  }
+
   held(): readonly number[] {
     return this.#fetcher?.partitions() ?? [];
   }

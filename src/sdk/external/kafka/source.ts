@@ -19,6 +19,7 @@ class KafkaSource implements Source {
    * partitions while many messages of one partition wait in line.
    */
   readonly aheadPerHandler = 32;
+  readonly mostHeld = Number.POSITIVE_INFINITY;
   readonly #place: SourcePlace;
   readonly #reader: SourceReader;
   readonly #settings: ReturnType<typeof settingsOf>;
@@ -61,6 +62,10 @@ class KafkaSource implements Source {
         this.#wake = resolve;
       });
     }
+  }
+
+  hasBacklog(): boolean {
+    return this.#topicReader.hasBacklog();
   }
 
   held(): readonly number[] {

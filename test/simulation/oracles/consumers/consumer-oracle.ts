@@ -15,11 +15,16 @@ export type Change = {
   readonly effects: readonly Effect[];
 };
 
+/** One message's part in a call of the handler. */
 export type HandlerCall = {
   readonly client: string;
   readonly consumerGroup: string;
   readonly delivery: Delivery;
+  readonly batch: readonly Delivery[];
 };
+
+export const isEarlierInBatch = ({ batch, delivery }: HandlerCall, message: string): boolean =>
+  batch.slice(0, batch.indexOf(delivery)).some(({ id }) => id === message);
 
 export type ConsumerOracle = {
   changed?(change: Change): void;

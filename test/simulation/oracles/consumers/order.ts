@@ -1,11 +1,13 @@
 /**
  * On an ordered queue, a handler begins only when all earlier messages were handled or put aside. One owner runs one handler
  * at a time and never goes back. A new generation may repeat what was handled and not yet acknowledged.
+ * A batch has its messages in order, and after its failure the owner goes back to its first one.
  */
 import { demand } from '../../world/violation.ts';
 import {
   type ConsumerOracle,
   type HandlerCall,
+  isEarlierInBatch,
   isQueueKey,
   messageIn,
   messagesOn,
@@ -21,6 +23,7 @@ export function order(
   const predecessors = new Map<string, readonly string[]>();
   const lastCalls = new Map<string, HandlerCall>();
   const running = new Set<HandlerCall>();
+  const failed = new WeakSet<HandlerCall>();
   return {
     changed({ server, effects }) {
       for (const effect of effects)
@@ -34,13 +37,20 @@ export function order(
         delivery: { id, generation },
       } = call;
       const earlier = predecessors.get(id) ?? [];
-      const open = earlier.find((message) => isOwed(consumerGroup, message));
+      const open = earlier.find(
+        (message) => isOwed(consumerGroup, message) && !isEarlierInBatch(call, message),
+      );
       demand(open === undefined, PROPERTY, () => `${client} begins ${id} before ${open} is done`);
       const last = lastCalls.get(queueOfCall(call));
       if (last?.delivery.generation === generation) {
-        demand(!running.has(last), PROPERTY, () => `${client} begins ${id} beside ${last.delivery.id}`);
         demand(
-          [...earlier, id].includes(last.delivery.id),
+          !running.has(last) || last.batch === call.batch,
+          PROPERTY,
+          () => `${client} begins ${id} beside ${last.delivery.id}`,
+        );
+        const reached = failed.has(last) ? last.batch[0] : last.delivery;
+        demand(
+          [...earlier, id].includes(reached?.id ?? ''),
           PROPERTY,
           () => `${client} goes back from ${last.delivery.id} to ${id}`,
         );
@@ -49,6 +59,9 @@ export function order(
       lastCalls.set(queueOfCall(call), call);
       running.add(call);
     },
-    ended: (call) => void running.delete(call),
+    ended(call, hasSucceeded) {
+      running.delete(call);
+      if (!hasSucceeded) failed.add(call);
+    },
   };
 }

@@ -9,7 +9,13 @@ import {
   messagesOn,
 } from './consumer-oracle.ts';
 
-type Outcome = { begun: number; failed: number; isHandled: boolean; isPutAside: boolean };
+type Outcome = {
+  begun: number;
+  failed: number;
+  hasRunAlone: boolean;
+  isHandled: boolean;
+  isPutAside: boolean;
+};
 
 export class Outcomes implements ConsumerOracle {
   readonly #plan: ConsumerPlan;
@@ -29,7 +35,13 @@ export class Outcomes implements ConsumerOracle {
 
   of(consumerGroup: string, message: string): Outcome {
     const key = `${consumerGroup} ${message}`;
-    const outcome = this.#outcomes.get(key) ?? { begun: 0, failed: 0, isHandled: false, isPutAside: false };
+    const outcome = this.#outcomes.get(key) ?? {
+      begun: 0,
+      failed: 0,
+      hasRunAlone: false,
+      isHandled: false,
+      isPutAside: false,
+    };
     this.#outcomes.set(key, outcome);
     return outcome;
   }
@@ -39,11 +51,12 @@ export class Outcomes implements ConsumerOracle {
     return isHandled || isPutAside;
   }
 
-  began({ client, consumerGroup, delivery: { id, attempt } }: HandlerCall): void {
+  began({ client, consumerGroup, batch, delivery: { id, attempt } }: HandlerCall): void {
     const outcome = this.of(consumerGroup, id);
     const { begun, failed } = outcome;
     if (begun > failed) this.#count('deliveredAgain');
     outcome.begun += 1;
+    outcome.hasRunAlone ||= batch.length === 1;
     if (!this.#isCalm) return;
     const detail = (): string =>
       `${client} begins attempt ${attempt} of ${id}; ${begun} began before, and ${failed} failed`;
@@ -76,11 +89,22 @@ export class Outcomes implements ConsumerOracle {
   #putAside(consumerGroup: string, message: string): void {
     const outcome = this.of(consumerGroup, message);
     const { topic, consumerGroups } = this.#plan;
-    const { maxAttempts = 0, whenOrdered } = consumerGroups.find(({ name }) => name === consumerGroup) ?? {};
+    const {
+      maxAttempts = 0,
+      whenOrdered,
+      batches,
+    } = consumerGroups.find(({ name }) => name === consumerGroup) ?? {};
     demand(
-      outcome.begun >= (this.#isCalm ? maxAttempts : 1) && !(topic.isOrdered && whenOrdered === 'wait'),
+      outcome.begun >= (this.#isCalm ? maxAttempts : 1) &&
+        !(topic.isOrdered && whenOrdered === 'wait') &&
+        !batches?.retriesForEver,
       'a message is put aside only as its group has chosen',
       () => `${message} of ${consumerGroup} after ${outcome.begun} of ${maxAttempts} attempts`,
+    );
+    demand(
+      outcome.hasRunAlone,
+      'no message is put aside for the failure of its batch',
+      () => `${message} of ${consumerGroup} has never run alone`,
     );
     outcome.isPutAside = true;
     this.#count('putAside');
