@@ -315,6 +315,8 @@ const fixedPartOf = (topic: Topic | undefined) => ({
   batchBytes: 0,
   kafkaNotes: [],
   leftClusters: [],
+  leftGroups: [],
+  completeSinceWallMs: 0,
 });
 
 /**

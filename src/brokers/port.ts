@@ -167,9 +167,9 @@ export type TopicBroker = Searcher & {
   inventory?(holder: Holder): Promise<Result<Inventory>>;
   /**
    * Returns those of the topics that exist on the brokers. RocketMQ does not implement this, because its brokers
-   * register their topics at the tier.
+   * register their topics at the tier. On Kafka, a topic with one of `ownIds` is left out.
    */
-  existing?(holder: Holder, topics: readonly string[]): Promise<Result<string[]>>;
+  existing?(holder: Holder, topics: readonly string[], ownIds: readonly string[]): Promise<Result<string[]>>;
   /**
    * Creates the topic and its consumer groups where they are missing. A new group starts at the topic's first message.
    */

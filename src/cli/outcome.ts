@@ -35,6 +35,13 @@ export type Outcome = {
 
 export const done = (json: unknown, text: string): Outcome => ({ exit: EXIT.done, json, text });
 
+/** The user has answered the question at the terminal with no. */
+export const NOT_CONFIRMED: Outcome = {
+  exit: EXIT.refused,
+  json: null,
+  text: 'pollux: not confirmed; nothing was changed',
+};
+
 type FailureCode = 'usage' | 'unreachable' | 'outcomeUnknown';
 
 /** A failure that the command line itself reports. A refusal by a node carries the node's code instead. */

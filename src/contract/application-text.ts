@@ -62,10 +62,8 @@ const rulesOf = (rules: Readonly<Record<string, Section>> = {}): Section | undef
     Object.fromEntries(Object.entries(rules).map(([resource, rule]) => [resource, withUnits(rule)])),
   );
 
-/** `cluster` is written unless it is the default one. */
-export function applicationText(declaration: ApplicationDeclaration, cluster = DEFAULT_CLUSTER): string {
-  const { name, owner, contact, businessLine, webhook, service } = declaration;
-  const topics = declaration.topics.map(({ name, ...topic }) => [
+function topicsSection(topics: ApplicationDeclaration['topics']): Section {
+  const entries = topics.map(({ name, ...topic }) => [
     name,
     {
       ...topic,
@@ -76,6 +74,16 @@ export function applicationText(declaration: ApplicationDeclaration, cluster = D
       limits: withUnits(topic.limits),
     },
   ]);
+  return { topics: unlessEmpty(Object.fromEntries(entries)) };
+}
+
+/** The lines of an application's file that declare these topics. */
+export const topicLines = (topics: ApplicationDeclaration['topics']): string[] =>
+  sectionLines(topicsSection(topics));
+
+/** `cluster` is written unless it is the default one. */
+export function applicationText(declaration: ApplicationDeclaration, cluster = DEFAULT_CLUSTER): string {
+  const { name, owner, contact, businessLine, webhook, service } = declaration;
   const consumerGroups = declaration.consumerGroups.map(({ name, ...group }) => [
     name,
     {
@@ -97,7 +105,7 @@ export function applicationText(declaration: ApplicationDeclaration, cluster = D
       webhook,
     },
     { bounds: withUnits(declaration.bounds) },
-    { topics: unlessEmpty(Object.fromEntries(topics)) },
+    topicsSection(declaration.topics),
     { consumerGroups: unlessEmpty(Object.fromEntries(consumerGroups)) },
     { writesTo: declaration.writesTo },
     {

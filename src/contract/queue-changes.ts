@@ -46,6 +46,10 @@ const layoutSchema = z.array(
   z.object({ group: knownNameSchema, readQueues: countSchema, writeQueues: countSchema }),
 );
 
+export const strandsClientsSchema = z.boolean().optional().meta({
+  description: 'True if connected clients of the topic cannot follow its move. A warning names them.',
+});
+
 const planSchema = z.object({
   topic: knownNameSchema,
   from: layoutSchema,
@@ -59,6 +63,7 @@ const planSchema = z.object({
       'Notes on how the change affects producers, consumers and the order of messages with the same key.',
   }),
   warnings: z.array(z.string()),
+  strandsClients: strandsClientsSchema,
 });
 export type QueueChangePlan = z.infer<typeof planSchema>;
 

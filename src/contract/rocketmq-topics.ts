@@ -19,7 +19,7 @@ import {
   permissionSchema,
   rocketmqTopicSchema,
 } from './scalars.ts';
-import { labelsChangeSchema } from './topics.ts';
+import { labelsChangeSchema, owningApplicationSchema } from './topics.ts';
 
 const TOPICS_LISTED = { byDefault: 50, atMost: 200 } as const;
 
@@ -51,6 +51,7 @@ const topicSchema = z.object({
     .meta({ description: "True while the topic's queues are being changed." }),
   source: z.enum(['declared', 'reported']),
   owner: z.string(),
+  application: owningApplicationSchema,
   labels: z.record(z.string(), z.string()),
 });
 export type RocketmqTopicAnswer = z.infer<typeof topicSchema>;

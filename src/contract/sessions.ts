@@ -66,6 +66,15 @@ const reportedGapsSchema = z
   )
   .max(REPORT_LIMITS.gapGroups);
 
+const failingSendsSchema = z.strictObject({
+  topic: nameSchema,
+  failed: countSchema,
+  succeeded: countSchema,
+  forMs: countSchema,
+  lastMsAgo: countSchema,
+  code: wordSchema,
+});
+
 const gatewayShape = {
   address: addressSchema,
   certificate: z.string().max(REPORT_LIMITS.certificateCharacters).nullable(),
@@ -106,6 +115,8 @@ const sessionReportSchema = z.strictObject({
     )
     .max(REPORT_LIMITS.topics)
     .optional(),
+  failingSends: z.array(failingSendsSchema).max(REPORT_LIMITS.failingTopics).optional(),
+  lacksPackages: z.array(nameSchema).max(REPORT_LIMITS.lackingPackages).optional(),
   ordersSeen: wordSchema.nullable(),
   holdMs: z.int().min(0).max(REPORT_LIMITS.holdMs),
   isLeaving: z.boolean(),
@@ -140,6 +151,7 @@ export const sessionAssignmentSchema = z.object({
   shares: listOf(z.object({ name: z.string(), perSecond: z.number(), isLimit: z.boolean() })).optional(),
   takesGateway: z.boolean().optional(),
   wantsSlow: z.boolean().optional(),
+  wantsDiagnosis: z.boolean().optional(),
   wallMs: wallMsSchema,
 }) satisfies z.ZodType<SessionAssignment>;
 
@@ -161,6 +173,11 @@ const clientSchema = z.object({
   topics: listOf(knownNameSchema),
   /** Only for the consumer of a gateway. */
   gateway: z.object(gatewayShape).optional(),
+  /**
+   * The kinds of broker, such as `kafka`, whose optional package the client cannot load. Absent if the client does not
+   * report that.
+   */
+  lacksPackages: listOf(z.string()).optional(),
   heardMsAgo: millisecondsSchema,
   /** Totals since the client started. */
   measures: z

@@ -81,6 +81,10 @@ const backlogSchema = z.object({
       'The number of queues that the brokers have for the topic. It is present only on RocketMQ and Kafka.',
   }),
   messages: countSchema,
+  queueLengths: z.array(countSchema).optional().meta({
+    description:
+      'The number of messages in each declared queue. It is present only on Redis Streams, and only if the query names the topic.',
+  }),
   bytes: countSchema.meta({
     description:
       'The size of the stored messages. It is 0 on RocketMQ and Kafka, whose brokers do not report it.',

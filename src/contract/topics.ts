@@ -11,6 +11,7 @@ import {
   nameSchema,
   noteSchema,
   permissionSchema,
+  wallMsSchema,
 } from './scalars.ts';
 
 const queueCountSchema = z.int().min(1).max(LIMITS.queuesPerTopic);
@@ -68,6 +69,11 @@ export const topicChangeSchema = z.strictObject({
     .optional(),
 });
 
+export const owningApplicationSchema = z
+  .object({ cluster: knownNameSchema, name: knownNameSchema })
+  .optional()
+  .meta({ description: 'The application that owns the topic, if one does. Lists of topics omit it.' });
+
 export const topicAnswerSchema = z.object({
   cluster: knownNameSchema,
   name: knownNameSchema,
@@ -80,7 +86,11 @@ export const topicAnswerSchema = z.object({
   attributes: z.record(z.string(), z.string()),
   source: z.enum(['declared', 'reported']),
   owner: z.string(),
+  application: owningApplicationSchema,
   labels: z.record(z.string(), z.string()),
+  completeSinceWallMs: wallMsSchema.optional().meta({
+    description: 'When the last change that removed queues ended. The topic lacks some earlier messages.',
+  }),
   /**
    * The topic's retention settings, in which null means no limit. After an upgrade from a release without retention,
    * they are missing and nothing is trimmed until `pollux tier upgrade finish`.

@@ -129,6 +129,8 @@ const SESSION_REPORT = [
   ...within('refusedLogin', ['gateway', 'group']),
   ...within('gaps', ['group', 'ended.durationMs', 'ended.endedMsAgo', 'openMs']),
   ...within('rates', ['name', 'perSecond', 'isHeldBack', 'share']),
+  ...within('failingSends', ['topic', 'failed', 'succeeded', 'forMs', 'lastMsAgo', 'code']),
+  'lacksPackages',
 ];
 
 const HEARTBEAT = [

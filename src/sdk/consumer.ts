@@ -12,6 +12,7 @@ import {
 import { GroupMember } from './consuming/group-member.ts';
 import { type LoopDelivery, MessageLoop } from './consuming/message-loop.ts';
 import { type ConsumerInit, checkOptions } from './consuming/options.ts';
+import { kindsWithoutClient } from './external/installed-clients.ts';
 import { openKafkaSource } from './external/kafka/source.ts';
 import { openRocketmqSource } from './external/rocketmq-source.ts';
 import { systemStandbys } from './lease-standby.ts';
@@ -132,6 +133,7 @@ export class Consumer<Value = unknown> {
       openLink: systemLinks(options),
       openStandby: systemStandbys(options),
       openSource: (place, reader) => SOURCES[place.cluster.kind](place, options, reader),
+      lacksPackages: kindsWithoutClient(),
       allocate: (topic) => this.#allocate(topic, settings),
     });
     this.#member = member;

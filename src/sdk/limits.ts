@@ -141,6 +141,12 @@ export const SDK_LIMITS = {
   leaveMs: 750,
   /** A client reports a `clockSkew` problem if its clock differs from that of pollux by more than this. */
   clockSkewMs: 5_000,
+  /**
+   * A producer reports a topic whose sends have been failing for `lastingMs`. It stops once less than `leastShare` of
+   * the sends since the first failure have failed, once a send succeeds `quietMs` after the last failure, or once it
+   * has sent nothing for `forgetMs`.
+   */
+  failingSends: { lastingMs: 2_000, leastShare: 0.1, quietMs: 15_000, forgetMs: 900_000 },
 } as const;
 
 /** Resolves after `durationMs`, or as soon as `signal` is aborted. Never rejects. */

@@ -1,12 +1,16 @@
 /** A producer's session. It runs in the background. Only the first delayed message and a first burst wait for it. */
 import { hostname } from 'node:os';
+import { nameSchema } from '../contract/scalars.ts';
 import type { Refusal } from '../core/primitives/refusal.ts';
 import { originOf } from '../core/streams/origin.ts';
 import { REPORT_LIMITS } from '../core/streams/session-messages.ts';
+import { kindsWithoutClient } from './external/installed-clients.ts';
 import { pause, SDK_LIMITS } from './limits.ts';
 import { PASSING_REFUSALS } from './node-http.ts';
 import type { RouteClient, RouteClientOptions } from './route-client.ts';
 import type { SdkListener } from './sdk-event.ts';
+import { SendFailures } from './send-failures.ts';
+import type { SendOutcome } from './send-outcome.ts';
 import { SendQueue } from './send-queue.ts';
 import { type Meter, Session } from './session.ts';
 import { systemTier, systemTime } from './system-ports.ts';
@@ -33,6 +37,7 @@ export class ProducerSession {
   delayRefusal: Refusal | null = { code: 'noLeader', message: unconfirmed('No node has answered yet.') };
   readonly #session: Session;
   readonly #topics = new Set<string>();
+  readonly #failures = new SendFailures(() => performance.now());
   readonly #queues = new Map<string, SendQueue>();
   /** The topics of the report that is under way. */
   #reported: readonly string[] = [];
@@ -42,6 +47,7 @@ export class ProducerSession {
   constructor(application: string, options: RouteClientOptions, routes: RouteClient, onEvent: SdkListener) {
     const onProblem = ({ code, message }: Refusal): void =>
       onEvent({ type: 'problem', code, detail: message });
+    const lacksPackages = kindsWithoutClient();
     const presence = { isBackground: true };
     this.grants = new WriteGrants(application, options);
     this.origin = originOf(String(application), hostname());
@@ -51,8 +57,11 @@ export class ProducerSession {
         idc: routes.idc.ok ? routes.idc.value : null,
         describe: () => {
           this.#reported = [...this.#topics];
-          return { topics: this.#reported, consumer: null };
+          // The nodes check the grants of the reported topics, and the leader alerts a topic's owner only for those.
+          const topics = new Set([...this.#reported, ...this.#failures.report().map(({ topic }) => topic)]);
+          return { topics: [...topics].slice(0, REPORT_LIMITS.topics), consumer: null };
         },
+        diagnose: () => ({ failingSends: this.#failures.report(), lacksPackages }),
         onProblem,
         onAssignment: ({ shares, deniedTopics = [] }) => {
           this.deniedTopics = deniedTopics;
@@ -80,6 +89,15 @@ export class ProducerSession {
     this.#topics.add(topic);
     this.#session.start();
     this.#session.reportNow();
+  }
+
+  /** Records how a send has ended. Lasting failures start the session of a producer that has never had a route. */
+  noteOutcome(topic: string, outcome: SendOutcome): void {
+    const isInUse = this.#topics.has(topic);
+    // The nodes would refuse a whole report for one invalid name.
+    if (!isInUse && !nameSchema.safeParse(topic).success) return;
+    this.#failures.note(topic, outcome);
+    if (!isInUse && this.#failures.isLasting(topic)) this.#session.start();
   }
 
   /** Null beyond the topics that a report can name. */

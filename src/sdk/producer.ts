@@ -218,21 +218,21 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
     const signal = readSignal(options);
     if (this.#isClosed) return this.#refuse(ids, CLOSED);
     if (!this.#options.checked.ok) return this.#refuse(ids, this.#options.checked.refusal);
-    if (!signal.ok) return this.#refuse(ids, signal.refusal);
+    if (!signal.ok) return this.#fail(topic, ids, signal.refusal);
     const schema = this.#schemas.get(topic);
     const read = this.#read(ids, messages, schema, carried);
-    if (!read.ok) return this.#refuse(ids, read.refusal);
+    if (!read.ok) return this.#fail(topic, ids, read.refusal);
     const { sends, bytes } = read.value;
     for (const { message } of sends) if (message.hasLostTrace) this.#tell(LOST_TRACE);
     const excess = this.#excess(sends.length, bytes);
-    if (excess !== null) return this.#refuse(ids, excess);
+    if (excess !== null) return this.#fail(topic, ids, excess);
     let startedMs = performance.now();
     const deadlineMs = startedMs + this.#options.numbers.sendTimeoutMs;
     const call = { topic, sends, turn: this.#nextTurn(topic), deadlineMs, signal: signal.value, full: null };
     this.#count(sends.length, bytes);
     try {
       const refusal = schema === undefined ? null : await this.#validate(call, schema);
-      if (refusal !== null) return this.#refuse(ids, refusal);
+      if (refusal !== null) return this.#fail(topic, ids, refusal);
       const queue = call.signal?.aborted === true ? null : this.#session.queueOf(topic);
       if (queue?.passes(sends.length, schema === undefined ? startedMs : performance.now()) === false) {
         const limited = await this.#awaitTurn(queue, call);
@@ -314,10 +314,11 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
     return this.#closing.signal.aborted ? CLOSED : ABORTED;
   }
 
-  #conclude({ signal }: Call, send: Send, durationMs: number): SendOutcome {
+  #conclude({ topic, signal }: Call, send: Send, durationMs: number): SendOutcome {
     const outcome = must(send.outcome, 'attempts end with an outcome');
     const end = outcome.kind === 'acknowledged' ? 'succeeded' : 'failed';
     this.#session.meter.record(end, durationMs, send.message.encoded.bytes);
+    this.#session.noteOutcome(topic, outcome);
     if (outcome.kind === 'refused') this.#tell(outcome);
     else if (outcome.kind === 'unknown' && signal?.aborted !== true)
       this.#tell({
@@ -325,6 +326,13 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
         message: `Message ${send.id} may or may not be written: ${outcome.detail}.`,
       });
     return outcome;
+  }
+
+  /** Refuses messages before their first attempt, and counts them among the topic's failing sends. */
+  #fail(topic: string, ids: readonly string[], refusal: SendRefusal): SendOutcome[] {
+    const outcomes = this.#refuse(ids, refusal);
+    for (const outcome of outcomes) this.#session.noteOutcome(topic, outcome);
+    return outcomes;
   }
 
   #refuse(ids: readonly string[], refusal: SendRefusal): SendOutcome[] {

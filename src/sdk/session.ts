@@ -55,10 +55,12 @@ function countIn(counts: number[], bounds: readonly number[], value: number): vo
   counts[bucket] = (counts[bucket] ?? 0) + 1;
 }
 
-/** No callback may throw. None but `describe` is called after `leave`. */
+/** No callback may throw. None but `describe` and `diagnose` is called after `leave`. */
 export type SessionSettings = Pick<SessionReport, 'application' | 'idc'> & {
   /** Returns the client's current state. Called for each report. */
   readonly describe: () => Pick<SessionReport, 'topics' | 'consumer' | 'gateway' | 'refusedLogin'>;
+  /** Returns what is wrong at the client. Called for each report to nodes that accept it. */
+  readonly diagnose?: () => Pick<SessionReport, 'failingSends' | 'lacksPackages'>;
   /** Called for every answer, even an unchanged one. */
   readonly onAssignment: (assignment: SessionAssignment) => void;
   /** Called for every failed report. The session retries with backoff. */
@@ -82,6 +84,7 @@ export class Session {
   #seenAssignmentId: string | null = null;
   #failures = 0;
   #wantsSlow = false;
+  #wantsDiagnosis = false;
   /** Whether the client has a change that pollux has not received yet. */
   #hasNews = true;
   /** Ends the report or the pause that is under way. */
@@ -136,7 +139,7 @@ export class Session {
   }
 
   #nextReport(holdMs: number): SessionReport {
-    const { application, idc, describe } = this.#settings;
+    const { application, idc, describe, diagnose } = this.#settings;
     const rates = this.#wantsSlow ? this.pacers.uses(this.#ports.time.now().monotonicMs) : undefined;
     this.#sequence += 1;
     return {
@@ -146,6 +149,7 @@ export class Session {
       version: SDK_VERSION,
       idc,
       ...describe(),
+      ...(this.#wantsDiagnosis && diagnose?.()),
       measures: this.meter.read(this.#wantsSlow),
       ...(rates && { rates }),
       ordersSeen: this.#seenAssignmentId,
@@ -182,6 +186,7 @@ export class Session {
     this.#failures = 0;
     this.#seenAssignmentId = assignment.orders;
     this.#wantsSlow = assignment.wantsSlow ?? false;
+    this.#wantsDiagnosis = assignment.wantsDiagnosis ?? false;
     this.#reportAfter(isEarly ? Math.max(0, sent.monotonicMs + SDK_LIMITS.reportGapMs - now.monotonicMs) : 0);
     this.#isIdle = isEarly;
     if (assignment.shares !== undefined) this.pacers.apply(assignment.shares, now.monotonicMs);
@@ -199,8 +204,9 @@ export class Session {
 
   #refused(refusal: Refusal): void {
     this.#hasNews = true;
-    // The tier may have been restored under an older release, which refuses the count.
+    // The tier may have been restored under an older release, which refuses the newer fields.
     this.#wantsSlow = false;
+    if (refusal.code === 'invalidRequest') this.#wantsDiagnosis = false;
     this.pacers.withoutTier(this.#ports.time.now().monotonicMs);
     if (refusal.code === 'upgradeUnfinished' || refusal.code === 'unknownPath') {
       this.#state = 'withoutSessions';

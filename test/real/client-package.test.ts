@@ -100,6 +100,27 @@ describe('a bundle without node_modules', () => {
       assert.equal((await runProgram(deployed, `node ${bundle}`, settings)).stdout, 'received hello\n');
   });
 
+  it("tells the tier that it has Kafka's client, but not RocketMQ's", async (t) => {
+    const deployed = join(directory, 'reporting');
+    const program = `import { Consumer } from 'pollux-client';
+      const { topic, ...tier } = JSON.parse(process.env.SETTINGS);
+      new Consumer({ ...tier, topic, consumerGroup: topic, handler: () => undefined }).start();`;
+    await deployBundles(plain, program, deployed);
+    const env = environmentFor(deployed, await newTopic('reporting'));
+    for (const bundle of BUNDLES) {
+      const child = spawn(process.execPath, [bundle], { cwd: deployed, env, stdio: 'inherit' });
+      t.after(() => child.kill('SIGKILL'));
+    }
+    const reports = await eventually('both bundles have reported', async () => {
+      const answer = await ground.admin.call('clientList', { query: {} });
+      const reported = (answer.ok ? answer.value.clients : []).filter(
+        ({ topics, lacksPackages }) => topics.includes('reporting') && lacksPackages !== undefined,
+      );
+      return reported.length === BUNDLES.length && reported;
+    });
+    for (const { lacksPackages } of reports) assert.deepEqual(lacksPackages, ['rocketmq']);
+  });
+
   it('renews its lease from a thread while a handler blocks the event loop', async (t) => {
     const deployed = join(directory, 'blocked');
     const settings = await newTopic('blocked');

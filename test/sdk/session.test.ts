@@ -34,6 +34,7 @@ function startSession() {
       application: 'shop',
       idc: null,
       describe: () => ({ topics: [], consumer: null }),
+      diagnose: () => ({ lacksPackages: ['kafka'] }),
       onAssignment: () => undefined,
       onRefusal: ({ code }) => heard.push(code),
       onProblem: ({ message }) => heard.push(message),
@@ -138,4 +139,16 @@ test('a bucket includes its bound, and the last one has none', () => {
   for (const bytes of [64, 65, 1e6]) meter.record('succeeded', 0, bytes);
   assert.deepEqual(meter.read().sizeBytes, [1, 1, 0, 0, 0, 0, 0, 1]);
   assert.equal(meter.read().durationMs[0], 3);
+});
+
+test('only nodes that ask for it get the diagnosis, which older ones would refuse', async () => {
+  const { asked, answer, order } = startSession();
+  await order();
+  await order({ wantsDiagnosis: true });
+  await answer(refused('noLeader', ''));
+  await answer(refused('invalidRequest', ''));
+  assert.deepEqual(
+    asked.map((report) => 'lacksPackages' in report),
+    [false, false, true, true, false],
+  );
 });

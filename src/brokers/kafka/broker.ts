@@ -172,7 +172,8 @@ export function openKafka(
       ofHolder(holder, (cluster) => probeKafka(cluster, (step) => attempt.timed(step))),
     replicaHealth: (holder) => ofHolder(holder, replicaHealth),
     inventory: (holder) => ofHolder(holder, takeInventory),
-    existing: (holder, names) => ofHolder(holder, ({ client }) => existingAmong(client, names)),
+    existing: (holder, names, ownIds) =>
+      ofHolder(holder, ({ client }) => existingAmong(client, names, ownIds)),
     provision: (side) => ofSide(side, (here) => provision(here, side, notesOf(node, here.place), node)),
     planClosing: (side, purpose) =>
       ofSide(side, (here) =>

@@ -41,7 +41,15 @@ export async function takeInventory(
 }
 
 /** A topic that the nodes may not describe counts as existing. */
-export async function existingAmong(client: KafkaClient, names: readonly string[]): Promise<string[]> {
+export async function existingAmong(
+  client: KafkaClient,
+  names: readonly string[],
+  ownIds: readonly string[],
+): Promise<string[]> {
   const { topics } = await client.metadata(names);
-  return names.filter((name) => !isKafkaError(topics.get(name), 'UNKNOWN_TOPIC_OR_PARTITION'));
+  return names.filter((name) => {
+    const partitions = topics.get(name);
+    if (partitions instanceof Error) return !isKafkaError(partitions, 'UNKNOWN_TOPIC_OR_PARTITION');
+    return !ownIds.some((id) => id === partitions?.[0]?.topicId);
+  });
 }

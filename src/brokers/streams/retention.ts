@@ -70,7 +70,7 @@ export const NOTHING_RETAINED: Retained = {
   size: null,
 };
 
-const trimReply = z.tuple([
+export const trimReply = z.tuple([
   integerReply,
   integerReply,
   entryIdReply.nullable(),

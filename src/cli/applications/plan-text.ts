@@ -1,6 +1,7 @@
 /** The changes of an application's plan as a diff. */
 import type { ApplicationChange } from '../../contract/applications.ts';
 import { outcomeOfChange } from '../../contract/change-outcome.ts';
+import { withoutSharedNotes } from '../../contract/shared-notes.ts';
 import { optionsText } from '../../core/primitives/command-line.ts';
 import { stateText } from '../apply-outcome.ts';
 import { lineList, type Paint } from '../terminal.ts';
@@ -45,8 +46,14 @@ function changeLines(paint: Paint, change: ApplicationChange): string[] {
 
 export const isChange = ({ action }: ApplicationChange): boolean => action !== 'keep';
 
-export const planText = (paint: Paint, title: string, changes: readonly ApplicationChange[]): string =>
-  lineList([
-    `${paint.heading(title)}${changes.some(isChange) ? '' : ': no changes'}`,
-    ...changes.flatMap((change) => changeLines(paint, change)).map((line) => `  ${line}`),
+export function planText(paint: Paint, title: string, all: readonly ApplicationChange[]): string {
+  const { changes, notesByTopics } = withoutSharedNotes(all);
+  const shared = [...notesByTopics].flatMap(([topics, notes]) => [
+    `  for the topics ${topics}:`,
+    ...notes.map((note) => `    ${note}`),
   ]);
+  return lineList([
+    `${paint.heading(title)}${changes.some(isChange) ? '' : ': no changes'}`,
+    ...[...changes.flatMap((change) => changeLines(paint, change)), ...shared].map((line) => `  ${line}`),
+  ]);
+}

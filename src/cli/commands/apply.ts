@@ -1,6 +1,7 @@
 /** `pollux apply`: plans an application's file in every environment, and then applies it in the file's order. */
 
 import type { Command } from 'commander';
+import type { ApplicationChange } from '../../contract/applications.ts';
 import { sum } from '../../core/primitives/lists.ts';
 import { readGrant } from '../applications/grant-text.ts';
 import { planText } from '../applications/plan-text.ts';
@@ -9,7 +10,7 @@ import { applyReport, outcomeOfReports, type Report, skippedReport } from '../ap
 import { targetsOf } from '../applications/targets.ts';
 import { detailedExitCodeOption, withDetailedExitCode } from '../apply-outcome.ts';
 import { collect } from '../option-values.ts';
-import { EXIT, failed, type Outcome } from '../outcome.ts';
+import { failed, NOT_CONFIRMED, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation, OptionsOf } from '../register.ts';
 import { heldWarnings } from './backlog.ts';
 
@@ -40,7 +41,7 @@ const applyCommand = (command: Command) =>
     )
     .addHelpText(
       'after',
-      '\nThe token for each environment is read from the variable POLLUX_TOKEN_OF_<ENVIRONMENT>, such as POLLUX_TOKEN_OF_PRODUCTION.\nAt a terminal, apply asks for confirmation before it moves a topic away from Kafka or RocketMQ. Add </dev/null to skip the question.',
+      '\nThe token for each environment is read from the variable POLLUX_TOKEN_OF_<ENVIRONMENT>, such as POLLUX_TOKEN_OF_PRODUCTION.\nAt a terminal, apply asks for confirmation before it moves a topic away from Kafka or RocketMQ, or one whose connected clients cannot follow. Add </dev/null to skip the question.',
     );
 
 type Options = OptionsOf<typeof applyCommand>;
@@ -73,19 +74,28 @@ async function withHeldWarnings(report: Report): Promise<Report> {
   };
 }
 
-/** One changed line can lock a topic's other producers out, so a user at a terminal has to agree to that. */
-async function mayCloseTopics(
+function questionAbout(changes: readonly ApplicationChange[]): string {
+  const closed = changes.flatMap(({ name, closesOn }) =>
+    closesOn === undefined ? [] : `${name} on ${closesOn}`,
+  );
+  return closed.length > 0
+    ? `Close ${closed.join(', ')} to other producers, and apply the file?`
+    : 'Apply the file, although connected clients cannot follow?';
+}
+
+/** One changed line can lock a topic's clients out, so a user at a terminal has to agree to that. */
+async function mayMoveTopics(
   { confirm, paint, progress }: Invocation,
   plans: readonly Report[],
 ): Promise<boolean> {
   if (confirm === null) return true;
   for (const { target, changes } of plans) {
-    const closing = (changes ?? []).filter(({ closesOn }) => closesOn !== undefined);
-    if (closing.length === 0) continue;
-    for (const line of planText(paint, target.title, closing).split('\n')) progress.note(line);
-    const topics = closing.map(({ name, closesOn }) => `${name} on ${closesOn}`).join(', ');
-    if (!(await confirm(paint.warning(`Close ${topics} to other producers, and apply the file?`))))
-      return false;
+    const harmful = (changes ?? []).filter(
+      ({ closesOn, strandsClients }) => closesOn !== undefined || strandsClients,
+    );
+    if (harmful.length === 0) continue;
+    for (const line of planText(paint, target.title, harmful).split('\n')) progress.note(line);
+    if (!(await confirm(paint.warning(questionAbout(harmful))))) return false;
   }
   return true;
 }
@@ -139,8 +149,7 @@ async function applyFile(invocation: Invocation, path: string, options: Options)
     const reports = plans.map((plan) => (plan.failure === undefined ? skippedReport(plan) : plan));
     return outcomeOfReports(invocation.paint, reports, 'check');
   }
-  if (!(await mayCloseTopics(invocation, plans)))
-    return { exit: EXIT.refused, json: null, text: 'pollux: not confirmed; nothing was changed' };
+  if (!(await mayMoveTopics(invocation, plans))) return NOT_CONFIRMED;
   return outcomeOfReports(invocation.paint, await applyInOrder(invocation, plans, terms), 'apply');
 }
 

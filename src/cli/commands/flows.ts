@@ -17,6 +17,7 @@ import { sizeText } from '../../core/primitives/size-text.ts';
 import { memberTable, offsetTable } from '../../reports/details.ts';
 import { orFail } from '../ask.ts';
 import { withDetails } from '../details.ts';
+import { failingSendsText } from '../failing-sends.ts';
 import { readCount } from '../option-values.ts';
 import { done, EXIT, failed, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation, OptionsOf } from '../register.ts';
@@ -257,7 +258,12 @@ async function show(invocation: Invocation, topic: string | undefined, options: 
   }
   const answer = orFail(await client.call('flowList', { query: { ...query, consumerGroup } }));
   const rows = answer.flows;
-  return listOutcome(answer, rows.length === 0 ? nothing('consumer group') : listText(paint, rows));
+  const isShown = (name: string): boolean => name === topic || rows.some((row) => row.topic === name);
+  const failing = await failingSendsText(invocation, isShown);
+  return listOutcome(
+    answer,
+    failing + (rows.length === 0 ? nothing('consumer group') : listText(paint, rows)),
+  );
 }
 
 export const flows: Complete = (command, register) =>

@@ -2,14 +2,16 @@
 
 import { Command } from 'commander';
 import type { QueueChangePlan, QueueChangeProgress } from '../../contract/queue-changes.ts';
+import { sharedNotes } from '../../contract/shared-notes.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { countsOn, groupsOf, isSameLayout, layoutText } from '../../core/primitives/queue-counts.ts';
 import type { AdminRequest } from '../../sdk/admin-client.ts';
+import { withFileLines } from '../applications/file-lines.ts';
 import { follow, isRefusedWith, orFail } from '../ask.ts';
 import { listTopics } from '../lists.ts';
 import { collect, readCount } from '../option-values.ts';
-import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
+import { done, EXIT, failed, failureOutcome, NOT_CONFIRMED, type Outcome } from '../outcome.ts';
 import { extend, type Invocation, type Subcommand } from '../register.ts';
 import { facts, lineList, NO_PROGRESS, type Paint, section, table } from '../terminal.ts';
 import { askForBacklogs } from './backlog.ts';
@@ -20,6 +22,7 @@ const POLL_MS = 500;
 const REPEAT_MS = 5_000;
 
 export type ChangeOptions = { readonly plan?: true; readonly wait: boolean; readonly waitSeconds: number };
+type FollowOptions = ChangeOptions & { readonly isAbort?: true };
 type QueueRequest = Omit<NonNullable<AdminRequest<'queueChangeBegin'>['body']>, 'plan'>;
 type Goal = Pick<QueueChangePlan, 'topic' | 'to'>;
 
@@ -42,11 +45,14 @@ function planText(paint: Paint, plans: readonly QueueChangePlan[]): string {
   const rows = plans.flatMap(({ topic, from, to }) =>
     groupsOf(from, to).map((group) => [topic, group, countText(from, group), countText(to, group)]),
   );
-  const warnings = plans.flatMap(({ topic, warnings }) => warnings.map((text) => `${topic}: ${text}`));
+  const shared = sharedNotes(plans.map(({ topic, warnings }) => ({ name: topic, notes: warnings })));
+  const warnings = new Set(
+    plans.flatMap(({ topic, warnings }) => warnings.map((text) => `${shared.get(text) ?? topic}: ${text}`)),
+  );
   return [
     table(paint, ['TOPIC', 'GROUP', 'QUEUES NOW', 'AFTERWARDS'], rows),
     lineList([...new Set(plans.flatMap(({ notes }) => notes))]),
-    ...warnings.map((text) => `${paint.warning('warning:')} ${lineList([text])}`),
+    ...[...warnings].map((text) => `${paint.warning('warning:')} ${lineList([text])}`),
   ].join('\n');
 }
 
@@ -105,11 +111,11 @@ async function followOne(
   );
 }
 
-async function followAll(
+async function awaitAll(
   invocation: Invocation,
   goals: readonly Goal[],
   json: unknown,
-  options: ChangeOptions & { readonly isAbort?: true },
+  options: FollowOptions,
 ): Promise<Outcome> {
   const { cluster, interruption } = invocation;
   const name = goals.length === 1 ? (goals[0]?.topic ?? '') : 'TOPIC';
@@ -130,6 +136,16 @@ async function followAll(
   );
 }
 
+async function followAll(
+  invocation: Invocation,
+  goals: readonly Goal[],
+  json: unknown,
+  options: FollowOptions,
+): Promise<Outcome> {
+  const topics = goals.map(({ topic }) => topic);
+  return withFileLines(invocation, topics, await awaitAll(invocation, goals, json, options));
+}
+
 /**
  * Changes the queues of `topics`. Every topic is planned before the first is changed, so that a refused plan leaves
  * nothing half done.
@@ -140,7 +156,7 @@ export async function changeQueues(
   request: QueueRequest,
   options: ChangeOptions,
 ): Promise<Outcome> {
-  const { client, cluster, paint, progress } = invocation;
+  const { client, cluster, confirm, paint, progress } = invocation;
   const askForChange = (topic: string, plan: boolean) =>
     progress.during(
       `${plan ? 'planning' : 'beginning'} the change of ${topic}`,
@@ -158,6 +174,10 @@ export async function changeQueues(
   if (plans.length === 0) return done({ plans }, 'nothing to do: the queues are as asked');
   if (options.plan) return done({ plans }, `${planText(paint, plans)}\nnothing was changed`);
   for (const line of planText(paint, plans).split('\n')) progress.note(line);
+  if (confirm !== null && plans.some(({ strandsClients }) => strandsClients)) {
+    const isConfirmed = await confirm(paint.warning('Move, although connected clients cannot follow?'));
+    if (!isConfirmed) return NOT_CONFIRMED;
+  }
   const begun: QueueChangePlan[] = [];
   for (const { topic } of plans) {
     const answer = await askForChange(topic, false);

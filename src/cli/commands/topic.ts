@@ -9,11 +9,12 @@ import { sum } from '../../core/primitives/lists.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
 import { kafkaTables, producerTable } from '../../reports/details.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
+import { withFileLines } from '../applications/file-lines.ts';
 import { isRefusedWith, orFail } from '../ask.ts';
 import { withDetails } from '../details.ts';
 import { listTopics } from '../lists.ts';
 import { collect, readDuration, readPair, readSize, readTopicQueues } from '../option-values.ts';
-import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
+import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
 import { extend, type Invocation, type OptionsOf, type Subcommand, subcommands } from '../register.ts';
 import {
   exactDurationText,
@@ -202,10 +203,12 @@ const topicSet: Subcommand = (register) =>
  */
 async function changeTopic(invocation: Invocation, topic: string, options: SetOptions): Promise<Outcome> {
   const { queues, permission, plan } = options;
-  if (queues === undefined)
-    return plan
-      ? failed('usage', '--plan needs --queues')
-      : invocation.progress.during(`changing ${topic}`, changeSettings(invocation, topic, options));
+  if (queues === undefined) {
+    if (plan) return failed('usage', '--plan needs --queues');
+    const changing = changeSettings(invocation, topic, options);
+    const outcome = await invocation.progress.during(`changing ${topic}`, changing);
+    return outcome.exit === EXIT.done ? withFileLines(invocation, [topic], outcome) : outcome;
+  }
   if (
     ifAnySet({ ...ownerChangeOf(options), retention: retentionFrom(options, inChange), permission }) !==
     undefined
@@ -305,10 +308,11 @@ const topicNear: Subcommand = (register) =>
       const { ask } = invocation;
       const near = rule === 'none' ? null : rule;
       const answer = await ask(`changing the routes of ${topic}`, 'topicNearSet', { body: { topic, near } });
-      return done(
+      const outcome = done(
         answer,
         `topic ${topic} has ${near === null ? 'no rule of its own' : `the rule ${near}`}${near === 'strict' ? STRICT_WARNING : ''}`,
       );
+      return withFileLines(invocation, [topic], outcome);
     },
   );
 

@@ -1,7 +1,6 @@
 /** The list of applications: the reader's own first, each with its health. */
 import type { ApplicationSummary } from '../../contract/applications.ts';
 import type { AnswerOf } from '../../contract/endpoints.ts';
-import { worstCause } from '../../core/primitives/backlog-causes.ts';
 import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { applicationLink, flowLink, linkTo } from '../../reports/places.ts';
@@ -29,16 +28,18 @@ function WorstFlow({
   readonly flows: AnswerOf<'flowList'>['flows'];
 }) {
   const own = flows.filter(({ cluster, application }) => cluster === of.cluster && application === of.name);
-  const cause = worstCause(own.map((flow) => flow.cause));
-  const worst = own.find((flow) => flow.cause === cause);
+  // A group with a fault and no backlog, such as a paused one, must not hide a group that is behind.
+  const worst = own.find(({ cause, backlog }) => cause !== 'none' && backlog > 0) ?? own[0];
   if (worst === undefined) return <>{UNKNOWN}</>;
+  const { cause, backlog } = worst;
+  const behind = backlog === 0 ? 'has no backlog' : `is ${numberText(backlog)} behind`;
   return (
     <>
       <CauseState {...worst} />
       {cause !== 'none' && (
         <span class="muted small block">
-          <a href={flowLink(worst)}>{worst.consumerGroup}</a>{' '}
-          {worst.isRetrying ? 'retries' : `is ${numberText(worst.backlog)} behind`} in {worst.topic}
+          <a href={flowLink(worst)}>{worst.consumerGroup}</a> {worst.isRetrying ? 'retries' : behind} in{' '}
+          {worst.topic}
         </span>
       )}
     </>

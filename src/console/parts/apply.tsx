@@ -7,6 +7,7 @@ import { applicationText } from '../../contract/application-text.ts';
 import type { ApplicationChange, ApplicationDeclaration } from '../../contract/applications.ts';
 import { outcomeOfChange } from '../../contract/change-outcome.ts';
 import type { AnswerOf } from '../../contract/endpoints.ts';
+import { withoutSharedNotes } from '../../contract/shared-notes.ts';
 import { approverText, consentText, namedGrantText } from '../../core/primitives/applications.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { applicationLink, linkTo } from '../../reports/places.ts';
@@ -71,13 +72,26 @@ function Change({ change }: { readonly change: ApplicationChange }) {
   );
 }
 
-export const Changes = ({ changes }: { readonly changes: readonly ApplicationChange[] }) => (
-  <ul class="changes">
-    {changes.map((change) => (
-      <Change key={`${change.action} ${change.kind} ${change.name}`} change={change} />
-    ))}
-  </ul>
-);
+export function Changes(props: { readonly changes: readonly ApplicationChange[] }) {
+  const { changes, notesByTopics } = withoutSharedNotes(props.changes);
+  return (
+    <ul class="changes">
+      {changes.map((change) => (
+        <Change key={`${change.action} ${change.kind} ${change.name}`} change={change} />
+      ))}
+      {[...notesByTopics].map(([topics, notes]) => (
+        <li key={topics}>
+          For the topics <b>{topics}</b>
+          {notes.map((note) => (
+            <p key={note} class="small">
+              {note}
+            </p>
+          ))}
+        </li>
+      ))}
+    </ul>
+  );
+}
 
 export const Consents = ({ consents }: Pick<NonNullable<PlanAnswer['request']>, 'consents'>) => (
   <ul>

@@ -2,6 +2,7 @@
 import type { TopicRateAnswer } from '../../contract/flows.ts';
 import { KINDS } from '../../core/primitives/broker-kinds.ts';
 import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
+import { completenessText } from '../../core/primitives/message-life.ts';
 import { reachText } from '../../reports/message-life.ts';
 import { applicationLink } from '../../reports/places.ts';
 import { LIVE } from '../limits.ts';
@@ -28,16 +29,36 @@ function RefusedSends({ topic, cluster }: { readonly topic: string; readonly clu
   );
 }
 
+/** Consumer groups keep up easily while no send arrives, so this stands above all figures. */
+function FailingSends({ topic, cluster }: { readonly topic: string; readonly cluster?: string }) {
+  const alerts = (useAnswer('alertList', {}, LIVE).value?.alerts ?? []).filter(
+    ({ name, subject }) =>
+      name === 'sendsFail' && subject?.topic === topic && (cluster ?? subject.cluster) === subject.cluster,
+  );
+  if (alerts.length === 0) return null;
+  return (
+    <Callout tone="critical" title="Sends to this topic keep failing.">
+      {alerts.map(({ id, message }) => (
+        <p key={id}>{message}</p>
+      ))}
+    </Callout>
+  );
+}
+
 const DAY_SECONDS = 86_400;
 
 function Reach({ of }: { readonly of: TopicRateAnswer }) {
   const { topic, cluster, writtenPerSecond, meanBytes } = of;
-  const retention = useAnswer('topicGet', { parameters: { topic }, query: { cluster } }).value?.retention;
+  const { retention, completeSinceWallMs } =
+    useAnswer('topicGet', { parameters: { topic }, query: { cluster } }).value ?? {};
   if (retention === undefined) return null;
   const dayBytes = Math.round((writtenPerSecond ?? 0) * (meanBytes ?? 0) * DAY_SECONDS);
   return (
     <Card title="How far back it reaches">
       <p>{reachText(retention)}</p>
+      {completeSinceWallMs !== undefined && (
+        <p>{completenessText(topic, new Date(completeSinceWallMs).toLocaleString())}</p>
+      )}
       <p class="muted">
         {dayBytes === 0
           ? 'The memory that a day of messages would take is shown here while the topic is written to.'
@@ -143,6 +164,7 @@ export function TopicTraffic(query: { readonly topic: string; readonly cluster?:
   const flows = useAnswer('flowList', { query }, LIVE);
   return (
     <>
+      <FailingSends {...query} />
       <Loaded answer={rates}>
         {({ topics }) =>
           topics.length === 0 ? (

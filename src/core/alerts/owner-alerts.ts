@@ -37,6 +37,13 @@ export const OWNER_ALERTS = {
     remedy:
       'Find the producer with `pollux topic clients`, and check with `pollux flows` that the consumers keep up.',
   },
+  sendsFail: {
+    ...ofApplication,
+    page: 'guides/send.md#when-sends-keep-failing',
+    meaning: "At least a tenth of a producer's sends to a topic have been failing for over a minute",
+    remedy:
+      "Act on the cause that the alert names. The producer's log has the whole error, and `pollux topic clients` shows each producer's failures. If the topic has just moved, `pollux topic move` takes it back.",
+  },
   sendsRefused: {
     ...ofApplication,
     page: 'guides/rate-limits.md',
@@ -49,7 +56,7 @@ export const OWNER_ALERTS = {
     page: 'guides/rate-limits.md',
     meaning: "More messages are written to a topic than its owner's rate limit allows",
     remedy:
-      'Use `pollux topic clients` to find the producers that ignore the rate limit. Only the SDK (0.2.0 or newer) and the Java library keep to the limit. On RocketMQ and Kafka, `pollux topic stop-writes` closes the topic to producers for a time.',
+      'Find the producers that ignore the rate limit: on RocketMQ and Kafka, `pollux topic show TOPIC --details` lists the stock producers. Only the SDK (0.2.0 or newer) and the Java library keep to the limit. On RocketMQ and Kafka, `pollux topic stop-writes` closes the topic to producers for a time.',
   },
   writesStopped: {
     ...ofApplication,

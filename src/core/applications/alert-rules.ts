@@ -1,7 +1,7 @@
 /** The rules of the alerts to owners. Each compares one figure with one bound; `owner-alarms.ts` adds the timing. */
 import type { OwnerAlertName } from '../alerts/owner-alerts.ts';
 import { type Cause, rateText } from '../primitives/backlog-causes.ts';
-import type { BrokerKind } from '../primitives/broker-kinds.ts';
+import { type BrokerKind, KINDS } from '../primitives/broker-kinds.ts';
 import { commandLine } from '../primitives/command-line.ts';
 import { counted, durationText } from '../primitives/figure-text.ts';
 import { firstNames } from '../primitives/lists.ts';
@@ -182,13 +182,22 @@ const topicCommand = ({ cluster, topic }: JoinedTopic): string =>
 
 const clientsCommand = ({ cluster }: JoinedTopic): string => commandLine('topic clients', [], { cluster });
 
+/** `topic clients` knows only the producers that have a session, so the brokers have to be asked for the stock ones. */
+function producersAdvice(topic: JoinedTopic): string {
+  const ofSdk = `List the SDK's producers with \`${clientsCommand(topic)}\``;
+  if (!KINDS[topic.kind].recordsProducers)
+    return `${ofSdk}. A program that writes to Redis by itself appears only in its master's CLIENT LIST.`;
+  const details = commandLine('topic show', [topic.topic], { details: true, cluster: topic.cluster });
+  return `${ofSdk}, and the stock producers with: ${details}`;
+}
+
 function productionSurge(topic: WatchedTopic): Measured {
   const { writtenPerSecond: now, usualPerSecond: before } = topic;
   return {
     figure: now === null || before === null ? null : now >= FLOW_LIMITS.surge.ratio * before ? now : 0,
     confirmMs: brief,
     message: (bound) =>
-      `Production in topic ${topic.topic} has surged from ${rateText(before)} to ${rateText(now)}; the alert's bound is ${rateText(bound)}. List its producers with: ${clientsCommand(topic)}`,
+      `Production in topic ${topic.topic} has surged from ${rateText(before)} to ${rateText(now)}; the alert's bound is ${rateText(bound)}. ${producersAdvice(topic)}`,
   };
 }
 
@@ -202,7 +211,7 @@ function productionOverLimit(topic: WatchedTopic, _nowMs: number, limit: number)
     figure: now === null || isOverLimit(now, limit) ? now : 0,
     confirmMs: brief,
     message: () =>
-      `Topic ${topic.topic} gets ${rateText(now)}; its rate limit is ${rateText(limit)}. List its producers with: ${clientsCommand(topic)}`,
+      `Topic ${topic.topic} gets ${rateText(now)}; its rate limit is ${rateText(limit)}. ${producersAdvice(topic)}`,
   };
 }
 

@@ -14,6 +14,14 @@ const queuesSchema = z.array(z.object({ topic: z.string(), group: z.string(), qu
 const ratesSchema = z.array(
   z.object({ name: z.string(), perSecond: z.number(), isHeldBack: z.boolean(), share: z.number() }),
 );
+const failingSendsSchema = z.object({
+  topic: z.string(),
+  failed: countSchema,
+  succeeded: countSchema,
+  forMs: countSchema,
+  lastMsAgo: countSchema,
+  code: z.string(),
+});
 
 /**
  * A client's session report. Its type is written by hand, because the SDK shares it and must not depend on zod. The
@@ -48,6 +56,8 @@ const reportSchema: z.ZodType<SessionReport> = z.object({
   gateway: z.object({ address: z.string(), certificate: z.string().nullable() }).optional(),
   refusedLogin: z.object({ gateway: z.string(), group: z.string() }).optional(),
   rates: ratesSchema.optional(),
+  failingSends: z.array(failingSendsSchema).optional(),
+  lacksPackages: z.array(z.string()).optional(),
   ordersSeen: z.string().nullable(),
   holdMs: countSchema,
   isLeaving: z.boolean(),

@@ -18,6 +18,7 @@ import { SessionRegistry } from '../sessions/registry.ts';
 import type { AppliedCommand } from '../state/apply.ts';
 import type { BrokerGroup } from '../state/state.ts';
 import { ExpiringStops } from './expiring-stops.ts';
+import { FailingSendAlerts } from './failing-sends.ts';
 import { GatewayAlerts } from './gateway-alerts.ts';
 import { OutageWatch } from './outage-watch.ts';
 
@@ -104,6 +105,7 @@ export function createLeaderFeatures(context: Context): LeaderFeatures {
       restored: () => sessions.restored(),
     },
     new GatewayAlerts(context, sessions),
+    new FailingSendAlerts(context, sessions),
   ];
   return { all, drills, probedGaps, rotations, brokerSets, sessions };
 }

@@ -8,6 +8,21 @@ import { type Result, refused } from './refusal.ts';
 export const BROKER_KINDS = ['streams', 'rocketmq', 'kafka'] as const;
 export type BrokerKind = (typeof BROKER_KINDS)[number];
 
+export const EXTERNAL_KINDS = ['kafka', 'rocketmq'] as const;
+export type ExternalKind = (typeof EXTERNAL_KINDS)[number];
+
+/** The optional npm package with which the SDK reaches each kind of external cluster. */
+export const CLIENT_PACKAGES: Readonly<Record<ExternalKind, string>> = {
+  kafka: '@platformatic/kafka',
+  rocketmq: 'rocketmq-client-nodejs',
+};
+
+/** Names what a client needs for a kind of external cluster. */
+export function packageText(kind: ExternalKind): string {
+  const builtIn = { kafka: ' (built into pollux-client)', rocketmq: '' };
+  return `the package ${CLIENT_PACKAGES[kind]}${builtIn[kind]}`;
+}
+
 /** The operations on a topic that a kind of broker may lack. Each text completes the sentence "pollux cannot …". */
 export const TOPIC_OPERATIONS = {
   send: 'carry id, key, properties and body, and keep the order of keys',
@@ -40,6 +55,8 @@ export type KindDeclaration = {
   readonly hasUnregisteredTopics: boolean;
   /** Whether the brokers record which stock producer has sent a message. */
   readonly recordsProducers: boolean;
+  /** Whether the brokers list the live members of a consumer group that do not use the SDK. */
+  readonly listsStockConsumers: boolean;
   /** Whether the tier removes the messages that all consumer groups have acknowledged, to free the brokers' memory. */
   readonly trimsAcknowledged: boolean;
   /** A sentence for users that names the setting which decides how long a topic keeps its messages. */
@@ -60,6 +77,7 @@ export const KINDS = {
     closingCanHarm: false,
     hasUnregisteredTopics: false,
     recordsProducers: false,
+    listsStockConsumers: false,
     trimsAcknowledged: true,
     retentionText: `On Redis Streams, a handled message is kept for its topic's retention.keepAcknowledged (pollux topic set --keep-acknowledged), by default ${LIMITS.defaultKeepAcknowledgedMs / 60_000} minutes.`,
     cannot: { stopOverLimit: 'A stop binds only the SDK and the gateway, which keep to the limit anyway.' },
@@ -73,6 +91,7 @@ export const KINDS = {
     closingCanHarm: false,
     hasUnregisteredTopics: false,
     recordsProducers: true,
+    listsStockConsumers: true,
     trimsAcknowledged: false,
     retentionText:
       "On RocketMQ, a message is kept for the brokers' fileReservedTime, unless their disks fill up.",
@@ -96,6 +115,7 @@ export const KINDS = {
     closingCanHarm: true,
     hasUnregisteredTopics: true,
     recordsProducers: true,
+    listsStockConsumers: true,
     trimsAcknowledged: false,
     retentionText: "On Kafka, a message is kept within its topic's retention.ms and retention.bytes.",
     cannot: {

@@ -85,3 +85,7 @@ export const SEARCH_LIMITS = {
 
 /** A note of a search. The command line adds how to search bodies. */
 export const BODIES_NOT_SEARCHED = 'Bodies were not searched, only ids, keys and trace ids.';
+
+/** Says since when a topic has all its messages, after a change that removed queues. `since` is that change's end. */
+export const completenessText = (topic: string, since: string): string =>
+  `Topic ${topic} is complete only since ${since}, when a change of its queues ended. The handled messages of the old queues did not move along.`;

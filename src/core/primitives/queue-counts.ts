@@ -29,6 +29,10 @@ export const haveSame = (count: 'readQueues' | 'writeQueues', one: Layout, other
 export const isSameLayout = (one: Layout, other: Layout): boolean =>
   haveSame('readQueues', one, other) && haveSame('writeQueues', one, other);
 
+/** Whether a change between these layouts removes a queue that may hold messages. */
+export const retiresQueues = (from: Layout, to: Layout): boolean =>
+  from.some(({ group, readQueues }) => readQueues > countsOn(to, group).readQueues);
+
 /** Formats a layout in the syntax of `--queues`. */
 export const layoutText = (layout: Layout): string =>
   layout

@@ -35,7 +35,8 @@ export const REFUSAL_MEANINGS = {
   busy: 'Another failover, switchover or change of the same broker group is in progress.',
   noActiveIdc: 'No other IDC is active, so masters would have nowhere to go.',
   watchOnly: 'The broker group is only watched; `pollux group take` takes it over.',
-  notRunning: 'The operation that the request refers to is not in progress.',
+  notRunning:
+    "The operation that the request refers to is not in progress. In the SDK and the gateway, it also means that the package for the topic's kind of broker is missing.",
   notCaughtUp: 'The chosen slave did not catch up in time; nothing was changed, and writes continue.',
   notActive: 'The broker group has no active master at the moment.',
   unprovable:

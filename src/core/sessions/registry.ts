@@ -23,6 +23,7 @@ import type { Command } from '../state/command.ts';
 import { findGroup, findTopic } from '../state/queries.ts';
 import { CONSUMERS_LEVEL, GOVERNANCE_LEVEL, TOPICS_LEVEL } from '../state/state-parts.ts';
 import {
+  type FailingSends,
   queueCount,
   REPORT_LIMITS,
   type SessionAssignment,
@@ -48,6 +49,16 @@ type Session = {
   waiting: Requester | null;
   rateMarks: readonly RateMark[];
 };
+
+/** What one producer reports about its failing sends to one topic. `lastMs` is the time of the last failure. */
+export type FailingProducer = FailingSends & {
+  readonly cluster: ClusterName;
+  readonly lastMs: number;
+  readonly report: SessionReport;
+};
+
+/** From this feature level on, clients report their failing sends and the packages that they lack. */
+const DIAGNOSIS_LEVEL = 10;
 
 const OUTCOMES = ['succeeded', 'failed', 'retried', 'deadLetters'] as const;
 const noOutcomes = () => ({ succeeded: 0, failed: 0, retried: 0, deadLetters: 0 });
@@ -192,6 +203,14 @@ export class SessionRegistry {
         ? []
         : { cluster, topic: topics[0], ...refusedLogin },
     );
+  }
+
+  failingProducers(): FailingProducer[] {
+    const failing: FailingProducer[] = [];
+    for (const { cluster, report, heardMs } of this.#sessions.values())
+      for (const sends of report.consumer === null ? (report.failingSends ?? []) : [])
+        failing.push({ ...sends, cluster, lastMs: heardMs - sends.lastMsAgo, report });
+    return failing;
   }
 
   figures(): ClientFigures {
@@ -509,7 +528,15 @@ export class SessionRegistry {
     const orders = fingerprint(JSON.stringify(shares.length === 0 ? content : [content, shares]));
     const wanted = isUpgraded && { wantsSlow: true, ...(takesShares(report) && { shares }) };
     const takesGateway = place !== null && this.#context.state().featureLevel >= TOPICS_LEVEL;
-    return accepted({ orders, ...content, ...wanted, ...(takesGateway && { takesGateway }), wallMs });
+    const wantsDiagnosis = this.#context.state().featureLevel >= DIAGNOSIS_LEVEL;
+    return accepted({
+      orders,
+      ...content,
+      ...wanted,
+      ...(takesGateway && { takesGateway }),
+      ...(wantsDiagnosis && { wantsDiagnosis }),
+      wallMs,
+    });
   }
 
   #send(requester: Requester, { place }: Session, assignment: Result<SessionAssignment>): void {
@@ -556,7 +583,8 @@ export class SessionRegistry {
 
   #rowOf(kept: Session, now: Instant): ClientRow {
     const { cluster, place, heardMs, rateMarks } = kept;
-    const { session, application, version, idc, topics, measures, ordersSeen, gateway } = kept.report;
+    const { session, application, version, idc, topics, measures, ordersSeen, gateway, lacksPackages } =
+      kept.report;
     const assignment = this.#assignmentOf(kept, now);
     return {
       cluster,
@@ -566,6 +594,7 @@ export class SessionRegistry {
       idc,
       topics,
       ...(gateway && { gateway }),
+      ...(lacksPackages && { lacksPackages }),
       heardMsAgo: now.monotonicMs - heardMs,
       measures,
       perSecond: perSecondOf(rateMarks),

@@ -507,7 +507,20 @@ export const topicSchema = z.strictObject({
   /** At most one for each Kafka cluster. It stays after a move, because the topic may return. */
   kafkaNotes: z.array(kafkaNoteSchema).optional(),
   /** See `tier/left-clusters.ts`. `isClosed` is false if the tier itself may have reopened the old topic. */
-  leftClusters: z.array(z.strictObject({ external: groupKeySchema, isClosed: z.boolean() })).optional(),
+  leftClusters: z
+    .array(
+      z.strictObject({
+        external: groupKeySchema,
+        isClosed: z.boolean(),
+        /** The consumer groups that read the topic there. */
+        readers: z.array(z.string()).optional(),
+      }),
+    )
+    .optional(),
+  /** The broker groups that the topic has left, the latest last. Its emptied Streams are still there. */
+  leftGroups: z.array(groupKeySchema).optional(),
+  /** When the last change that removed queues ended. The present queues lack some earlier messages. */
+  completeSinceWallMs: wallMsSchema.optional(),
 });
 export type Topic = Replicated<typeof topicSchema>;
 export type TopicQueues = Topic['queues'][number];

@@ -82,6 +82,7 @@ export type TopicView = {
   readonly owner: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly retention: Topic['retention'];
+  readonly completeSinceWallMs: number | undefined;
   readonly traits: Pick<Topic, 'permission' | 'order' | 'attributes'> & { readonly near: TopicNear };
 };
 
@@ -151,6 +152,7 @@ export function viewOfTopic(state: TopicState, topic: Topic): TopicView {
     owner,
     labels,
     retention,
+    completeSinceWallMs: topic.completeSinceWallMs,
     traits: { permission, order, near, attributes },
   };
 }
@@ -179,6 +181,7 @@ export function viewOfRocketmqTopic(state: MetadataState, name: string): TopicVi
     owner,
     labels,
     retention: undefined,
+    completeSinceWallMs: topic.value.completeSinceWallMs,
     traits: { permission, order: isOrderedTopic(state, name), near: ruleOfTopic(state, name), attributes },
   };
 }

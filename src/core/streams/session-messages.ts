@@ -50,6 +50,18 @@ export type RateUse = {
   readonly share: number;
 };
 
+/** A producer's sends to one topic since they began to fail. Sends that a rate limit has refused are not counted. */
+export type FailingSends = {
+  readonly topic: string;
+  readonly failed: number;
+  readonly succeeded: number;
+  /** The time from the first failure to the last. */
+  readonly forMs: number;
+  readonly lastMsAgo: number;
+  /** The code of the last refusal, or `unknown`. Its message is not reported, because it may quote a body. */
+  readonly code: string;
+};
+
 export type RateShare = {
   readonly name: string;
   readonly perSecond: number;
@@ -93,6 +105,10 @@ export type SessionReport = {
   readonly gaps?: readonly GroupGaps[] | undefined;
   /** One entry for each share that the client has. Like `slow`, it is sent only after an answer with `wantsSlow`. */
   readonly rates?: readonly RateUse[] | undefined;
+  /** This and the next field are sent only after an answer with `wantsDiagnosis`. */
+  readonly failingSends?: readonly FailingSends[] | undefined;
+  /** The kinds of broker whose optional package the client cannot load. */
+  readonly lacksPackages?: readonly string[] | undefined;
   /**
    * The version (`orders`) of the last assignment received. pollux holds its answer for `holdMs`, or until that version
    * changes.
@@ -153,6 +169,8 @@ export type SessionAssignment = {
   /** Every node accepts the count of slow sends or handlers, and `rates`. */
   readonly wantsSlow?: boolean | undefined;
   readonly takesGateway?: boolean | undefined;
+  /** Every node accepts `failingSends` and `lacksPackages`. */
+  readonly wantsDiagnosis?: boolean | undefined;
   /** The answering node's wall clock, by which a client checks its own clock. */
   readonly wallMs: number;
 };
@@ -173,6 +191,8 @@ export const REPORT_LIMITS = {
   /** More messages a second than any client can send. */
   perSecond: 1_000_000_000,
   certificateCharacters: 16_384,
+  failingTopics: 64,
+  lackingPackages: 16,
   gapGroups: 128,
   gapsPerGroup: 8,
   gapMs: 86_400_000,

@@ -124,6 +124,7 @@ export function backlogRows(
       const {
         keepMs,
         undeclaredQueues,
+        queueLengths,
         dropped = droppedOf(consumers),
         ...sizes
       } = storage ?? { messages: 0, bytes: 0 };
@@ -158,6 +159,7 @@ export function backlogRows(
         sampledMsAgo: Math.round(nowMs - atMs),
         consumerGroups,
         ...(heldQueues !== undefined && { heldQueues }),
+        ...(queueLengths && topic === query.topic && { queueLengths: [...queueLengths] }),
         ...(undeclaredQueues && { undeclaredQueues: [...undeclaredQueues] }),
       };
     },

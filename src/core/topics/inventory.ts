@@ -19,6 +19,9 @@ export type Inventory = {
 
 export type InventoryViews = {
   inventory(query: { readonly cluster: string }): Promise<Inventory>;
-  /** The names of the topics that exist at their place already. */
-  existingTopics(query: { readonly places: readonly TopicPlace[] }): Promise<Result<string[]>>;
+  /** The names of the topics that exist at their place already. A topic on Kafka with one of `ownIds` is left out. */
+  existingTopics(query: {
+    readonly places: readonly TopicPlace[];
+    readonly ownIds?: readonly string[];
+  }): Promise<Result<string[]>>;
 };

@@ -116,6 +116,7 @@ const trafficShape = {
 /** `contract/streams.ts` explains the fields. Streams measure them only for a request, because that costs commands for each queue. */
 const storageSchema = z.object({
   messages: z.number(),
+  queueLengths: z.array(z.number()).optional(),
   bytes: z.number(),
   dropped: z.number().optional(),
   vanished: z.number().optional(),

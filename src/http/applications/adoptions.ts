@@ -3,35 +3,25 @@
  * without being in the tier's state.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { ApplicationDeclaration } from '../../contract/applications.ts';
 import { KINDS } from '../../core/primitives/broker-kinds.ts';
 import { groupBy } from '../../core/primitives/lists.ts';
 import type { Command } from '../../core/state/command.ts';
 import type { MetadataState, Topic } from '../../core/state/state.ts';
 import { placeOn, type TopicPlace } from '../../core/state/topic-view.ts';
+import { BROKERS_WAIT_MS, unlessLate } from '../change-plans/brokers-wait.ts';
 import type { HttpListenerPorts } from '../endpoint.ts';
 import { findTakeovers, type Takeover, takeoverText } from './existing-names.ts';
-import type { Step } from './steps.ts';
-
-/**
- * How long a plan waits for the brokers' answer. The wait is short, because an operator may declare topics
- * while their brokers are down.
- */
-const BROKERS_WAIT_MS = 3_000;
-
-type Plan = {
-  readonly state: MetadataState;
-  readonly cluster: string;
-  readonly application: ApplicationDeclaration;
-  readonly steps: readonly Step[];
-};
+import type { ApplicationPlan, Step } from './steps.ts';
 
 const placesToAsk = (state: MetadataState, topic: Topic | undefined): TopicPlace[] =>
   topic?.queues
     .map(({ group }) => placeOn(state, topic, group))
     .filter(({ kind }) => KINDS[kind].hasUnregisteredTopics) ?? [];
 
-async function existingTopics({ governance }: HttpListenerPorts, { state, steps }: Plan): Promise<string[]> {
+async function existingTopics(
+  { governance }: HttpListenerPorts,
+  { state, steps }: ApplicationPlan,
+): Promise<string[]> {
   const added = steps
     .flatMap(({ commands }) => commands)
     .flatMap((command) => (command.type === 'topic.add' ? command.topic : []));
@@ -47,7 +37,7 @@ async function existingTopics({ governance }: HttpListenerPorts, { state, steps 
  */
 async function existingGroups(
   { governance }: HttpListenerPorts,
-  { state, cluster, application }: Plan,
+  { state, cluster, application }: ApplicationPlan,
   adoptedTopics: readonly string[],
 ): Promise<string[]> {
   const exists = (topic: string): boolean =>
@@ -67,10 +57,7 @@ export async function knownTakeovers(
   cluster: string,
   commands: readonly Command[],
 ): Promise<Takeover[]> {
-  const answered = new AbortController();
-  const timedOut = sleep(BROKERS_WAIT_MS, null, { signal: answered.signal });
-  const found = await Promise.race([findTakeovers(ports, state, cluster, commands), timedOut]);
-  answered.abort();
+  const found = await unlessLate(findTakeovers(ports, state, cluster, commands));
   return found?.ok ? found.value : [];
 }
 
@@ -92,7 +79,7 @@ export function withTakeovers(steps: readonly Step[], takeovers: readonly Takeov
  * Changes a step's action from `create` to `adopt` if its topic or consumer group already exists on the
  * brokers. This affects only how the plan is shown. `consents.ts` decides who may adopt.
  */
-export async function withAdoptions(ports: HttpListenerPorts, plan: Plan): Promise<Step[]> {
+export async function withAdoptions(ports: HttpListenerPorts, plan: ApplicationPlan): Promise<Step[]> {
   const answered = new AbortController();
   const timedOut = sleep<string[]>(BROKERS_WAIT_MS, [], { signal: answered.signal });
   const topics = await Promise.race([existingTopics(ports, plan), timedOut]);

@@ -4,6 +4,7 @@
  */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
+import pLimit from 'p-limit';
 import type {
   ApplicationChange,
   ApplicationRequest,
@@ -14,7 +15,9 @@ import { accepted, type Result, refused } from '../../core/primitives/refusal.ts
 import { approvedGrantsOf, isNamedIn, isSameGrant } from '../../core/state/applications/approved-grants.ts';
 import type { Consent } from '../../core/state/applications/request.ts';
 import type { Command } from '../../core/state/command.ts';
+import { findTopic } from '../../core/state/queries.ts';
 import type { MetadataState } from '../../core/state/state.ts';
+import { changeInspector } from '../change-plans/findings.ts';
 import { type HttpListenerPorts, readBarrier } from '../endpoint.ts';
 import { checkClosingByMoves } from '../endpoints/closing.ts';
 import { checkRecount, replicaWarnings } from '../endpoints/external-clusters.ts';
@@ -25,8 +28,11 @@ import { approvalsNeeded, checkGrantable, grantsNeeded } from './consents.ts';
 import { grantWarnings } from './grant-checks.ts';
 import { batchesOf } from './log-entries.ts';
 import { isChange, planApplication } from './plan.ts';
-import type { Planning, Step } from './steps.ts';
+import type { ApplicationPlan, Planning, Step } from './steps.ts';
 import { type Baseline, Trial } from './trial.ts';
+import { unusedSettingWarnings } from './unused-settings.ts';
+
+const CHANGES_INSPECTED_AT_ONCE = 8;
 
 export type CheckedPlan = {
   readonly steps: readonly Step[];
@@ -99,6 +105,24 @@ function remainingApprovedGrants(
     .filter((grant) => !remove.grants?.some((withdrawn) => isSameGrant(withdrawn, grant)));
 }
 
+/** Adds to each step that changes a topic's queues what the connected clients and the brokers say about that. */
+function withFindings(
+  ports: HttpListenerPorts,
+  { state, cluster, application, steps }: ApplicationPlan,
+): Promise<Step[]> {
+  const inspect = changeInspector(ports, cluster);
+  return pLimit(CHANGES_INSPECTED_AT_ONCE).map(steps, async (step): Promise<Step> => {
+    const command = step.commands.find((one) => one.type === 'queueChange.begin');
+    const topic = command === undefined ? null : findTopic(state, command.cluster, command.name);
+    if (command === undefined || topic === null) return step;
+    // The same apply may change the retention too.
+    const { retention } = application.topics.find(({ name }) => name === topic.name) ?? {};
+    const { warnings, strandsClients } = await inspect({ ...topic, retention }, command.to);
+    const notes = [...step.change.notes, ...warnings.map((text) => `Warning: ${text}`)];
+    return { ...step, change: { ...step.change, notes, ...(strandsClients && { strandsClients }) } };
+  });
+}
+
 export async function checkedPlan(
   ports: HttpListenerPorts,
   cluster: string,
@@ -126,13 +150,18 @@ export async function checkedPlan(
   if (!approvals.ok) return approvals;
   const ofClosing = await checkClosingByMoves(ports, commands);
   if (!ofClosing.ok) return ofClosing;
+  const plan = { state, cluster, application: body.application, steps: planned.value };
   const [ofReplicas, worded, takeovers] = await Promise.all([
     replicaWarnings(ports, commands),
-    withAdoptions(ports, { state, cluster, application: body.application, steps: planned.value }),
+    withAdoptions(ports, plan),
     knownTakeovers(ports, state, cluster, commands),
   ]);
-  const ofWebhook = await webhookWarnings(ports, cluster, body.application);
-  const steps = withTakeovers(worded, takeovers).map(({ change, ...step }) => {
+  const [ofWebhook, inspected, ofSettings] = await Promise.all([
+    webhookWarnings(ports, cluster, body.application),
+    withFindings(ports, { ...plan, steps: worded }),
+    unusedSettingWarnings(ports, { ...plan, steps: worded }),
+  ]);
+  const steps = withTakeovers(inspected, takeovers).map(({ change, ...step }) => {
     // An adopted topic keeps its existing replicas, so the warnings about the replicas of a new topic do not
     // apply.
     const warningsOf = (command: Command) =>
@@ -151,7 +180,7 @@ export async function checkedPlan(
     steps,
     changes: steps.filter(isChange).map(({ change }) => change),
     consents: [...grants, ...approvals.value],
-    warnings: grantWarnings(state, cluster, body),
+    warnings: [...grantWarnings(state, cluster, body), ...ofSettings],
     approvedGrants: remainingApprovedGrants(state, cluster, body),
   });
 }

@@ -16,6 +16,7 @@ import type { MetadataState } from '../../core/state/state.ts';
 import { findTopicView, placeOn, type TopicPlace } from '../../core/state/topic-view.ts';
 import type { Caller, HttpListenerPorts } from '../endpoint.ts';
 import { askForGroups, askForTopics, declaredTopicsOf, findTakeovers } from './existing-names.ts';
+import { formerKafkaIds, isFormerPlace } from './former-places.ts';
 import type { Step } from './steps.ts';
 
 const CONSENTS_NAMED = 3;
@@ -78,7 +79,7 @@ export function checkGrantable(cluster: string, grants: readonly Consent[]): Res
 }
 
 /**
- * Returns the broker groups and external clusters on which a command gives a topic its first queues.
+ * Returns the broker groups and external clusters on which a command gives a topic its first queues ever.
  * Watch-only groups are omitted, because the nodes cannot read from their servers.
  */
 function newPlaces(state: MetadataState, command: Command): TopicPlace[] {
@@ -87,10 +88,16 @@ function newPlaces(state: MetadataState, command: Command): TopicPlace[] {
   const topic = isNew ? command.topic : findTopic(state, command.cluster, command.name);
   const held = isNew ? [] : (topic?.queues ?? []);
   const queues = isNew ? command.topic.queues : command.to;
-  const keys = groupsOf(queues).filter(
-    (key) => !groupsOf(held).includes(key) && (isManagedRedis(state, key) || state.externalClusters.has(key)),
-  );
-  return topic === null ? [] : keys.map((key) => placeOn(state, topic, key));
+  if (topic === null) return [];
+  return groupsOf(queues)
+    .filter((key) => isManagedRedis(state, key) || state.externalClusters.has(key))
+    .filter((key) => !groupsOf(held).includes(key) && !isFormerPlace(state, topic, key))
+    .map((key) => placeOn(state, topic, key));
+}
+
+function ownKafkaIds(state: MetadataState, command: Command): string[] {
+  const topic = command.type === 'queueChange.begin' ? findTopic(state, command.cluster, command.name) : null;
+  return topic === null ? [] : formerKafkaIds(state, topic);
 }
 
 /**
@@ -105,9 +112,10 @@ async function adoptionsOnBrokers(
 ): Promise<Result<Consent[]>> {
   if (!state.enforcesGrants) return accepted([]);
   const places = commands.flatMap((command) => newPlaces(state, command));
+  const ownIds = commands.flatMap((command) => ownKafkaIds(state, command));
   const newGroups = commands.flatMap((command) => (command.type === 'consumerGroup.add' ? command.name : []));
   const [topics, groups, takeovers] = await Promise.all([
-    askForTopics(ports, places),
+    askForTopics(ports, places, ownIds),
     newGroups.length > 0 ? askForGroups(ports, cluster) : accepted([]),
     findTakeovers(ports, state, cluster, commands),
   ]);

@@ -5,7 +5,10 @@ import type { TopicView } from '../../core/state/topic-view.ts';
 import { findTopicView } from '../../core/state/topic-view.ts';
 
 /** What an application's file says about a topic. */
-export type TopicSettings = Omit<TopicView, 'key' | 'places' | 'change' | 'kind' | 'writeStop'>;
+export type TopicSettings = Omit<
+  TopicView,
+  'key' | 'places' | 'change' | 'kind' | 'writeStop' | 'completeSinceWallMs'
+>;
 
 /** The topic as an application of this cluster may have it. `sets` are the broker sets of the cluster. */
 export function heldTopic(

@@ -13,6 +13,7 @@ import type { MetadataState } from '../../core/state/state.ts';
 import type { TopicPlace } from '../../core/state/topic-view.ts';
 import type { Inventory } from '../../core/topics/inventory.ts';
 import type { HttpListenerPorts } from '../endpoint.ts';
+import { hasReadAt } from './former-places.ts';
 
 type Ports = Pick<HttpListenerPorts, 'governance'>;
 
@@ -40,9 +41,13 @@ const refuseUnasked = (why: string): Result<never> =>
     `It is not known whether these names exist on the brokers already. Try again, or let an operator do this. ${why}`,
   );
 
-export async function askForTopics({ governance }: Ports, places: TopicPlace[]): Promise<Result<string[]>> {
+export async function askForTopics(
+  { governance }: Ports,
+  places: TopicPlace[],
+  ownIds: readonly string[] = [],
+): Promise<Result<string[]>> {
   if (places.length === 0) return accepted([]);
-  const answer = await governance.view('existingTopics', { places });
+  const answer = await governance.view('existingTopics', { places, ownIds });
   const found = answer.ok ? answer.value : answer;
   return found.ok ? found : refuseUnasked(found.refusal.message);
 }
@@ -78,6 +83,8 @@ function newSubscriptions(state: MetadataState, cluster: string, commands: reado
     after.affectedIn(namespace).flatMap((one): NewSubscription[] => {
       if (one.kind !== 'subscription' || one.cluster !== cluster || before.existsIn(namespace, one))
         return [];
+      const topic = state.topics.get(`${cluster}/${one.topic}`);
+      if (topic !== undefined && hasReadAt(state, topic, namespace, one.group)) return [];
       const former = before.topicsOf(cluster, one.group) ?? [];
       const isFirst = !former.some((topic) => before.existsIn(namespace, { ...one, topic }));
       const declaredTopics = [...former, ...(after.topicsOf(cluster, one.group) ?? [])];

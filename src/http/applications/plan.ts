@@ -141,7 +141,9 @@ function topicSteps(planning: Planning, application: ApplicationDeclaration): Re
     const { change } = step.value;
     const isPlaced = change.action !== 'update' || change.fields.some(({ field }) => field === 'queues');
     const notes = [...change.notes, ...(isPlaced || isReclassed ? notesOf(topic.value) : [])];
-    const hasNewReach = isPlaced || change.fields.some(({ field }) => field.startsWith('retention.'));
+    // Other queues on Streams change nothing about the retention, but a return from an external cluster does.
+    const isNewHere = change.action !== 'update' || change.closesOn !== undefined;
+    const hasNewReach = isNewHere || change.fields.some(({ field }) => field.startsWith('retention.'));
     if (hasNewReach && laneOf(application.class) === 'stable')
       notes.push(...retentionNotes(planning, topic.value));
     return accepted({ ...step.value, change: { ...change, notes } });

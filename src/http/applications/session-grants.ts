@@ -3,7 +3,7 @@
 import { permits, principalOf } from '../../core/access/roles.ts';
 import type { Refusal } from '../../core/primitives/refusal.ts';
 import { applicationKey } from '../../core/state/applications/application.ts';
-import { checkGrant } from '../../core/state/applications/grants.ts';
+import { checkGrant, ownerOfTopic } from '../../core/state/applications/grants.ts';
 import { ownerOfGroup } from '../../core/state/applications/topic-access.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import type { SessionReport } from '../../core/streams/session-messages.ts';
@@ -40,8 +40,13 @@ export function withinGrants(
   const isMisnamed =
     caller !== null && state.applications.has(named) && !permits(caller.grant, 'join', named);
   const application = isMisnamed && ofGroup !== null ? ofGroup.name : report.application;
-  return {
-    report: { ...report, application, topics: report.topics.filter((topic) => !denied.has(topic)) },
-    denied,
-  };
+  const topics = report.topics.filter((topic) => !denied.has(topic));
+  // Failing sends may alert the application that a producer names. Under a false name, they count only where they go to
+  // the topic's owner instead.
+  const alertsOwner = (topic: string): boolean =>
+    topics.includes(topic) &&
+    ownerOfTopic(state, cluster, topic) !== null &&
+    !state.applications.get(named)?.writesTo?.some((name) => name === topic);
+  const failingSends = report.failingSends?.filter(({ topic }) => !isMisnamed || alertsOwner(topic));
+  return { report: { ...report, application, topics, ...(failingSends && { failingSends }) }, denied };
 }

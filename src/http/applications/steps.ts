@@ -1,6 +1,6 @@
 /** The steps of an application's plan, and the comparison of settings that they are made from. */
 import { fileKeyOf, OFF, unitOf } from '../../contract/application-text.ts';
-import type { ApplicationChange } from '../../contract/applications.ts';
+import type { ApplicationChange, ApplicationDeclaration } from '../../contract/applications.ts';
 import type { ClusterName } from '../../core/primitives/identifiers.ts';
 import type { Result } from '../../core/primitives/refusal.ts';
 import type { Application } from '../../core/state/applications/application.ts';
@@ -12,6 +12,14 @@ export type Step = {
   readonly change: ApplicationChange;
   readonly commands: readonly ApplyCommand[];
   readonly sets: readonly string[];
+};
+
+/** An application's file, and the steps by which the state would come to match it. */
+export type ApplicationPlan = {
+  readonly state: MetadataState;
+  readonly cluster: string;
+  readonly application: ApplicationDeclaration;
+  readonly steps: readonly Step[];
 };
 
 export type Planning = {

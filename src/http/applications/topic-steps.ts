@@ -20,8 +20,8 @@ import { patched, patchTo } from '../../core/state/tier/patches.ts';
 import { retentionOf } from '../../core/state/tier/topics.ts';
 import { findTopicView, kindOfGroup } from '../../core/state/topic-view.ts';
 import { reachText } from '../../reports/message-life.ts';
+import { remarksOnChange, remarksOnRocketmq } from '../change-plans/remarks.ts';
 import { keyOf, parsePart, withFieldNamed } from '../endpoint.ts';
-import { planOfMove } from '../endpoints/external-clusters.ts';
 import { brokerSetsOf } from '../endpoints/rocketmq-groups.ts';
 import { type TopicSettings, topicDeclaration } from './declarations.ts';
 import { withdrawalWarning } from './grant-checks.ts';
@@ -36,7 +36,6 @@ const RULES = {
     fixed: ['permission', 'order', 'near', 'attributes'],
     kindOf: kindOfGroup,
     inheritedNear: () => undefined,
-    orderWarnings: [],
     check: () => accepted(null),
     commands: topicCommands,
     setsOf: () => [],
@@ -47,17 +46,12 @@ const RULES = {
     kindOf: () => 'rocketmq' as const,
     inheritedNear: ({ topicNears }: MetadataState, name: string) =>
       topicNears.get(name) ?? topicNears.get(EVERY_TOPIC),
-    orderWarnings: [
-      'RocketMQ keeps order within each queue only. To keep the order of keys, stop the producers until the backlog is 0 and the change is over.',
-    ],
     check: checkOnSets,
     commands: rocketmqTopicCommands,
     setsOf: groupsOf<string>,
   },
 } as const;
 
-const QUEUE_CHANGE_NOTE =
-  'The queues change in the background. An old queue is deleted only when every consumer group has read it.';
 const layoutOf = ({ queues }: PlacedTopic): QueueCounts[] =>
   Object.entries(queues).map(([group, counts]) => ({
     group,
@@ -236,12 +230,13 @@ const shown = (topic: TopicSettings) => ({
 function remarksOnQueues(
   { state, cluster }: Planning,
   wanted: TopicSettings,
+  held: TopicSettings,
 ): Pick<ApplicationChange, 'notes' | 'closesOn'> {
   const topic = findTopic(state, cluster, topicName(wanted.name));
-  const move = topic && planOfMove(state, topic, queuesOf(cluster, wanted), false);
-  if (move === null)
-    return { notes: [QUEUE_CHANGE_NOTE, ...(wanted.traits.order ? RULES[wanted.record].orderWarnings : [])] };
-  const { notes, warnings, closesOn } = move;
+  const { notes, warnings, closesOn } =
+    topic === null
+      ? remarksOnRocketmq(state, wanted.name, held.layout, wanted.layout)
+      : remarksOnChange(state, topic, queuesOf(cluster, wanted), false);
   return { notes: [...notes, ...warnings.map((text) => `Warning: ${text}`)], ...(closesOn && { closesOn }) };
 }
 
@@ -316,7 +311,7 @@ export function topicStep(planning: Planning, topic: PlacedTopic): Result<Step> 
   const remarks =
     held === null || isSameLayout(held.layout, wanted.layout)
       ? { notes: [] }
-      : remarksOnQueues(planning, wanted);
+      : remarksOnQueues(planning, wanted, held);
   const notes = [
     ...remarks.notes,
     ...(state.enforcesGrants && held !== null

@@ -1,4 +1,4 @@
-/** External clusters: list, declare, remove; and what the plan of a move to or from one says. */
+/** External clusters: list, declare, remove; and the checks of a topic that is put on one. */
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { groupName, keyParts, siteName } from '../../core/primitives/identifiers.ts';
 import { groupsOf } from '../../core/primitives/queue-counts.ts';
@@ -6,10 +6,10 @@ import type { Result } from '../../core/primitives/refusal.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
 import type { Command } from '../../core/state/command.ts';
 import { findTopic } from '../../core/state/queries.ts';
-import type { ExternalCluster, MetadataState, Topic } from '../../core/state/state.ts';
+import type { ExternalCluster } from '../../core/state/state.ts';
 import { TOPICS_LEVEL } from '../../core/state/state-parts.ts';
-import { externalsOf } from '../../core/state/tier/external-clusters.ts';
 import { isRecount } from '../../core/state/tier/topic-changes.ts';
+import { externalOf } from '../change-plans/remarks.ts';
 import type { HttpListenerPorts } from '../endpoint.ts';
 import { keyOf, propose, serve, serveBody } from '../endpoint.ts';
 
@@ -71,56 +71,6 @@ export const externalClusterRemove = serve(
       wallMs: ports.clock.now().wallMs,
     }),
 );
-
-const externalOf = (state: MetadataState, queues: Topic['queues']): ExternalCluster | undefined =>
-  externalsOf(state, queues).map((key) => state.externalClusters.get(key))[0];
-
-/** The external cluster on which a move away from these queues closes the topic, and the warning about that. */
-export function closingOf(state: MetadataState, { name }: Topic, from: Topic['queues']) {
-  const source = externalOf(state, from);
-  if (source === undefined) return null;
-  const on = keyParts(source.key).group;
-  const how = {
-    kafka: `Kafka cluster ${on}`,
-    rocketmq: `RocketMQ cluster ${on} (read-only)`,
-  };
-  const warning = `Topic ${name} will be closed on ${how[source.kind]}. Producers other than pollux's SDK and gateway will be refused there.`;
-  return { on, warning };
-}
-
-/** What every plan says about a move to or from an external cluster. Null for any other change of queues. */
-export function planOfMove(state: MetadataState, topic: Topic, to: Topic['queues'], isUnsafe: boolean) {
-  if (isRecount(state, topic, to))
-    return {
-      notes: ['Only the declaration changes, to the number of queues that the brokers hold.'],
-      warnings: [],
-    };
-  const target = externalOf(state, to);
-  const closing = closingOf(state, topic, topic.change?.from ?? topic.queues);
-  if (target === undefined && closing === null) return null;
-  const ofOrder = topic.order
-    ? 'Producers wait while the old brokers close the topic. A consumer group reads the new queues once it has finished the old ones.'
-    : 'Producers wait while the old brokers close the topic. Consumers read old and new queues side by side.';
-  const ofTarget = {
-    kafka:
-      'Applications need the package @platformatic/kafka, and their delayed messages are refused from then on.',
-    rocketmq: `Applications need the package rocketmq-client-nodejs${topic.order ? ', and their delayed messages with a key are refused from then on' : ''}.`,
-  };
-  return {
-    closesOn: closing?.on,
-    notes: [
-      isUnsafe
-        ? 'Producers and consumers go to the new queues at once. What waits in the old ones is read when their brokers are back.'
-        : ofOrder,
-      'Only the SDK (0.2.0 or newer) and the gateway follow the topic, and only for the consumer groups that are declared with it.',
-    ],
-    warnings: [
-      ...(closing === null ? [] : [closing.warning]),
-      ...(isUnsafe ? ['The order of keys is given up.'] : []),
-      ...(target === undefined ? [] : [ofTarget[target.kind]]),
-    ],
-  };
-}
 
 /** pollux changes no queue of an external cluster, so a declaration may only follow what the brokers hold. */
 export async function checkRecount(ports: HttpListenerPorts, command: Command): Promise<Result<null>> {

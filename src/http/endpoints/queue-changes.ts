@@ -5,22 +5,18 @@ import type { AnswerOf } from '../../contract/endpoints.ts';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { QueueChangePlan } from '../../contract/queue-changes.ts';
 import { groupName } from '../../core/primitives/identifiers.ts';
-import {
-  countsOn,
-  groupsOf,
-  isSameLayout,
-  layoutAfter,
-  type QueueRequest,
-} from '../../core/primitives/queue-counts.ts';
+import { isSameLayout, layoutAfter, type QueueRequest } from '../../core/primitives/queue-counts.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import { checkLevel } from '../../core/state/command.ts';
-import type { Topic } from '../../core/state/state.ts';
-import { beginningOf, declaredQueuesOf, needsCut } from '../../core/state/tier/topic-changes.ts';
+import { beginningOf, declaredQueuesOf } from '../../core/state/tier/topic-changes.ts';
 import type { TopicView } from '../../core/state/topic-view.ts';
 import { requireTopicView } from '../../core/state/topic-view.ts';
 import { knownTakeovers } from '../applications/adoptions.ts';
 import { checkNamesOfChange } from '../applications/consents.ts';
 import { takeoverText } from '../applications/existing-names.ts';
+import { changeInspector } from '../change-plans/findings.ts';
+import { unusedRetentionWarnings } from '../change-plans/kept-messages.ts';
+import { closingOf, remarksOnChange } from '../change-plans/remarks.ts';
 import {
   type Caller,
   type HttpListenerPorts,
@@ -33,12 +29,9 @@ import {
   serveBody,
 } from '../endpoint.ts';
 import { checkClosing, checkClosingByMove } from './closing.ts';
-import { checkRecount, closingOf, planOfMove, replicaWarnings } from './external-clusters.ts';
+import { checkRecount, replicaWarnings } from './external-clusters.ts';
 import { abortOnRocketmq, beginOnRocketmq } from './rocketmq-queue-changes.ts';
-import { listClients } from './sessions.ts';
 import { queuesView } from './topics.ts';
-
-const CLIENTS_NAMED = 10;
 
 type Call = {
   readonly parameters: { readonly topic: string };
@@ -54,57 +47,6 @@ function requestOf<Name extends string>(
   return move === undefined
     ? { kind: 'set', queues: queues.map((one) => ({ ...one, group: nameOf(one.group) })) }
     : { kind: 'move', from: move.from === undefined ? null : nameOf(move.from), to: move.to.map(nameOf) };
-}
-
-const retiresQueues = (from: Topic['queues'], to: Topic['queues']): boolean =>
-  groupsOf(from).some((group) => countsOn(from, group).readQueues > countsOn(to, group).readQueues);
-
-function notesOf(topic: Topic, to: Topic['queues']): string[] {
-  const ofOrder = needsCut(topic, { from: topic.queues, to })
-    ? 'Producers wait for a moment, and change over together. A consumer group reads the new queue of a key once it has finished the old one.'
-    : 'Producers change over with their next route, within seconds. Consumers read old and new queues side by side.';
-  const ofOldQueues =
-    'An old queue is deleted when every consumer group has read it. Its acknowledged messages go with it, and its delayed messages move.';
-  return [ofOrder, ...(retiresQueues(topic.queues, to) ? [ofOldQueues] : [])];
-}
-
-/**
- * Whether a client's SDK is too old for a safe queue change. Before 0.2, a master cannot refuse its writes for using an
- * outdated route, and its consumers do not finish old queues before reading new ones.
- */
-const isOutdated = (version: string | null): boolean => version === null || /^0\.[01]\./.test(version);
-
-async function warningsOf(ports: HttpListenerPorts, topic: Topic, to: Topic['queues']): Promise<string[]> {
-  const risks = [
-    ...(needsCut(topic, { from: topic.queues, to }) ? ['keep the order of keys'] : []),
-    ...(retiresQueues(topic.queues, to) ? ['notice a retired queue after a long pause'] : []),
-  ].join(', or to ');
-  const ofStrict =
-    topic.near === 'strict'
-      ? ['The topic is `near: strict`: each IDC with queues needs consumers of its own.']
-      : [];
-  if (risks === '') return ofStrict;
-  const list = await listClients(ports, { cluster: topic.cluster });
-  const outdated = (list.ok ? list.value.clients : [])
-    .filter(({ topics, version }) => topics.includes(topic.name) && isOutdated(version))
-    .map(
-      ({ application, consumer, version }) =>
-        `${consumer === null ? `producer ${application}` : `consumer ${consumer.member} of ${consumer.consumerGroup}`} (${version ?? 'no version'})`,
-    );
-  const names = [...new Set(outdated)];
-  const more = names.length > CLIENTS_NAMED ? `, and ${names.length - CLIENTS_NAMED} more` : '';
-  const isComplete = list.ok && list.value.isComplete && list.value.leftOff === 0;
-  return [
-    ...ofStrict,
-    ...(names.length > 0
-      ? [`These clients are too old to ${risks}: ${names.slice(0, CLIENTS_NAMED).join(', ')}${more}.`]
-      : []),
-    ...(isComplete
-      ? []
-      : [
-          'The leader cannot list all clients at the moment, so clients that are too old may be missing here.',
-        ]),
-  ];
 }
 
 type BeginCall = Call & {
@@ -149,16 +91,21 @@ async function beginOnTopic({
   if (!named.ok) return named;
   const ofClosing = await checkClosingByMove(ports, command);
   if (!ofClosing.ok) return ofClosing;
-  const ofMove = planOfMove(state, topic, to, body.unsafe);
-  const ofReplicas = await replicaWarnings(ports, [command]);
+  const { notes, warnings: ofState } = remarksOnChange(state, topic, to, body.unsafe);
+  const [ofReplicas, takeovers, findings] = await Promise.all([
+    replicaWarnings(ports, [command]),
+    knownTakeovers(ports, state, topic.cluster, [command]),
+    changeInspector(ports, topic.cluster)(topic, to),
+  ]);
   const warnings = [
-    ...(ofMove?.warnings ?? []),
+    ...ofState,
     ...ofClosing.value,
     ...ofReplicas(command),
-    ...(await knownTakeovers(ports, state, topic.cluster, [command])).map(takeoverText),
-    ...(await warningsOf(ports, topic, to)),
+    ...takeovers.map(takeoverText),
+    ...findings.warnings,
+    ...unusedRetentionWarnings(state, { ...topic, queues: to }),
   ];
-  const plan = { ...layouts, notes: ofMove?.notes ?? notesOf(topic, to), warnings };
+  const plan = { ...layouts, notes, warnings, ...(findings.strandsClients && { strandsClients: true }) };
   if (body.plan) return { ok: true, value: { ...plan, isBegun: false }, lookedOnly: true };
   const committed = await propose(ports, command);
   return committed.ok ? accepted({ ...plan, isBegun: true }) : committed;

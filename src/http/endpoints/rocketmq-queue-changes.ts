@@ -2,9 +2,7 @@
 import type { QueueChangePlan } from '../../contract/queue-changes.ts';
 import type { GroupName } from '../../core/primitives/identifiers.ts';
 import {
-  countsOn,
   groupsOf,
-  haveSame,
   isSameLayout,
   layoutAfter,
   type QueueRequest,
@@ -13,12 +11,9 @@ import { accepted, type Result, refused } from '../../core/primitives/refusal.ts
 import { checkLevel } from '../../core/state/command.ts';
 import type { RocketmqQueueChange } from '../../core/state/rocketmq/broker-set-state.ts';
 import { beginningOf, currentLayout, layoutAfterAbort } from '../../core/state/rocketmq/queue-changes.ts';
-import {
-  isOrderedTopic,
-  requireRocketmqTopic,
-  ruleOfTopic,
-} from '../../core/state/rocketmq/topic-queries.ts';
+import { requireRocketmqTopic } from '../../core/state/rocketmq/topic-queries.ts';
 import type { MetadataState } from '../../core/state/state.ts';
+import { remarksOnRocketmq } from '../change-plans/remarks.ts';
 import { type HttpListenerPorts, type Outcome, propose } from '../endpoint.ts';
 
 type Call = { readonly by: string; readonly ports: HttpListenerPorts };
@@ -33,43 +28,6 @@ function checkSets({ namedSets }: MetadataState, { to }: RocketmqQueueChange): R
         `Producers would have no queue: the write permission of ${groupsOf(to).join(', ')} is wiped. Run mqadmin addWritePerm first.`,
       )
     : accepted(null);
-}
-
-function consequencesOf(
-  state: MetadataState,
-  { name, from, to }: RocketmqQueueChange,
-): Pick<QueueChangePlan, 'notes' | 'warnings'> {
-  const retiresQueues = from.some(({ group, readQueues }) => readQueues > countsOn(to, group).readQueues);
-  const leavesSets = groupsOf(from).some((set) => !groupsOf(to).includes(set));
-  const movesKeys = !haveSame('writeQueues', from, to);
-  const where = (isSo: boolean, text: string): string[] => (isSo ? [text] : []);
-  return {
-    notes: [
-      'Consumers get new queues first. Producers then change over with their next poll of the routes.',
-      ...where(
-        movesKeys,
-        "RocketMQ keeps order within each queue only. A key's message in its new queue can overtake one in its old queue.",
-      ),
-      ...where(
-        retiresQueues,
-        'An old queue is removed when every consumer group has read it, including its delayed messages. pollux does not see open transactions, unacknowledged POP messages or broadcasting consumers.',
-      ),
-      ...where(
-        leavesSets,
-        'A broker set that the topic leaves deletes its messages and offsets, so no rewind reaches them afterwards.',
-      ),
-    ],
-    warnings: [
-      ...where(
-        movesKeys && isOrderedTopic(state, name),
-        'The topic is ordered. To keep the order of keys, stop its producers until the backlog is 0 and the change is over.',
-      ),
-      ...where(
-        ruleOfTopic(state, name) === 'strict',
-        'The topic is `near: strict`: each IDC with queues needs consumers of its own.',
-      ),
-    ],
-  };
 }
 
 export async function beginOnRocketmq(
@@ -102,7 +60,7 @@ export async function beginOnRocketmq(
   const layouts = { topic: name, from: [...from], to: [...to] };
   if (isSameLayout(from, to))
     return { ok: true, value: { ...layouts, isBegun: false, notes: [], warnings: [] }, lookedOnly: true };
-  const plan = { ...layouts, ...consequencesOf(state, change.value), isBegun: !isPlan };
+  const plan = { ...layouts, ...remarksOnRocketmq(state, name, from, to), isBegun: !isPlan };
   if (isPlan) return { ok: true, value: plan, lookedOnly: true };
   const committed = await propose(ports, command);
   return committed.ok ? accepted(plan) : committed;

@@ -30,6 +30,7 @@ import {
   serveBody,
 } from '../endpoint.ts';
 import { idcOfClient } from '../routes.ts';
+import { applicationField } from './topics.ts';
 
 export const rocketmqTopicList = serve(ENDPOINTS.rocketmqTopicList, ({ query: { search, limit }, ports }) => {
   const { topicQueues } = ports.nodeApi.state();
@@ -125,8 +126,11 @@ export const rocketmqClusterTopics = serve(
 );
 
 export const rocketmqTopicGet = serve(ENDPOINTS.rocketmqTopicGet, ({ parameters, ports: { nodeApi } }) => {
-  const topic = requireRocketmqTopic(nodeApi.state(), parameters.topic);
-  return topic.ok ? accepted(topicView(nodeApi.state(), topic.value)) : topic;
+  const state = nodeApi.state();
+  const topic = requireRocketmqTopic(state, parameters.topic);
+  if (!topic.ok) return topic;
+  const view = topicView(state, topic.value);
+  return accepted({ ...view, ...applicationField(state, view.queues[0]?.cluster ?? '', parameters.topic) });
 });
 
 /**

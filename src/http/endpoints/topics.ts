@@ -5,6 +5,7 @@ import type { TopicAnswer } from '../../contract/topics.ts';
 import { clusterName, keyParts, topicName } from '../../core/primitives/identifiers.ts';
 import { pageOf } from '../../core/primitives/pages.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
+import { ownerOfTopic } from '../../core/state/applications/grants.ts';
 import { checkMayCreate } from '../../core/state/applications/ownership.ts';
 import { checkBrokerNames } from '../../core/state/broker-names/collisions.ts';
 import type { MetadataState, Topic } from '../../core/state/state.ts';
@@ -26,6 +27,7 @@ function topicView({ featureLevel }: MetadataState, topic: Topic): TopicAnswer {
     batchBytes: _bytes,
     kafkaNotes: _notes,
     leftClusters: _left,
+    leftGroups: _leftGroups,
     ...fixed
   } = topic;
   return {
@@ -34,6 +36,15 @@ function topicView({ featureLevel }: MetadataState, topic: Topic): TopicAnswer {
     queues: queuesView(declaredQueuesOf(topic)),
     ...(change && { changingGroups: queuesView(topic.queues).map(({ group }) => group) }),
   };
+}
+
+export function applicationField(
+  state: MetadataState,
+  cluster: string,
+  topic: string,
+): Pick<TopicAnswer, 'application'> {
+  const owner = ownerOfTopic(state, cluster, topic)?.application;
+  return owner === undefined ? {} : { application: { cluster: owner.cluster, name: owner.name } };
 }
 
 export const inCluster =
@@ -48,8 +59,13 @@ export const topicList = serve(ENDPOINTS.topicList, async ({ query, ports: { nod
 });
 
 export const topicGet = serve(ENDPOINTS.topicGet, ({ parameters, query, ports: { nodeApi } }) => {
-  const topic = requireTopic(nodeApi.state(), query.cluster, parameters.topic);
-  return topic.ok ? accepted(topicView(nodeApi.state(), topic.value)) : topic;
+  const state = nodeApi.state();
+  const topic = requireTopic(state, query.cluster, parameters.topic);
+  if (!topic.ok) return topic;
+  return accepted({
+    ...topicView(state, topic.value),
+    ...applicationField(state, query.cluster, parameters.topic),
+  });
 });
 
 export const topicAdd = serveBody(ENDPOINTS.topicAdd, ({ query, body, ports }) => {

@@ -39,6 +39,8 @@ type MemberPorts = {
   readonly openStandby?: () => LeaseStandby;
   /** Connects to a topic at an external cluster. Without it, only Streams are read. */
   readonly openSource?: OpenSource;
+  /** The kinds of external cluster that `openSource` cannot open, because their package is missing. */
+  readonly lacksPackages?: readonly string[];
   /** Fetches this member's queues of a topic. Used only if the pollux nodes are too old to support sessions. */
   readonly allocate?: (topic: string) => Promise<Result<readonly Queue[]>>;
 };
@@ -95,6 +97,7 @@ export class GroupMember {
           consumer: this.#report(),
           ...(this.#takesGateway && settings.demand && { gateway: settings.demand.address() }),
         }),
+        diagnose: () => ({ lacksPackages: ports.lacksPackages }),
         onAssignment: (assignment) => this.#onAssignment(assignment),
         onRefusal: (refusal) => this.#onRefusal(refusal),
         onProblem: tell,

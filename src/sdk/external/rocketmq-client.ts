@@ -2,6 +2,7 @@
 import { createHash } from 'node:crypto';
 import type { MessageOptions, MessageView, Producer, SimpleConsumer } from 'rocketmq-client-nodejs';
 import { OWN_PROPERTY, ownFieldsOf, RESENT_PROPERTY } from '../../brokers/rocketmq/own-property.ts';
+import { CLIENT_PACKAGES } from '../../core/primitives/broker-kinds.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { isTag, TAG_PROPERTY, tagOf } from '../../core/primitives/tags.ts';
 import { pause } from '../limits.ts';
@@ -15,17 +16,15 @@ type Client = Producer | SimpleConsumer;
 
 const ignore = (): void => undefined;
 
-const ROCKETMQ_PACKAGE = 'rocketmq-client-nodejs';
-
 export async function loadRocketmq(): Promise<Result<RocketmqLibrary>> {
   try {
-    return accepted(requirePackage<RocketmqLibrary>(ROCKETMQ_PACKAGE));
+    return accepted(requirePackage<RocketmqLibrary>(CLIENT_PACKAGES.rocketmq));
   } catch (error) {
     // The further lines list the modules that have asked for the package.
     const [cause] = describeError(error).split('\n');
     return refused(
       'notRunning',
-      `A topic on RocketMQ needs the package ${ROCKETMQ_PACKAGE}. Run: npm install ${ROCKETMQ_PACKAGE} (${cause})`,
+      `A topic on RocketMQ needs the package ${CLIENT_PACKAGES.rocketmq}. Run: npm install ${CLIENT_PACKAGES.rocketmq} (${cause})`,
     );
   }
 }

@@ -171,8 +171,10 @@ class MovePhase {
       const quiet = `the old queues have to stay empty for ${emptyMs / 1_000} s, because a message may still arrive there`;
       return accepted({ passed, waitsFor: obstacles.length > 0 ? obstacles : [quiet] });
     }
+    // After an abort the topic returns to the old side, which therefore keeps its handled messages.
+    if (isAborted) return accepted({ next: 'reversed' });
     const released = await broker.release?.(from);
-    return released?.ok === false ? released : accepted({ next: isAborted ? 'reversed' : 'finished' });
+    return released?.ok === false ? released : accepted({ next: 'finished' });
   }
 }
 

@@ -6,7 +6,12 @@ import { z } from 'zod';
 import { placeKey } from '../../brokers/host.ts';
 import type { Searcher } from '../../brokers/search-step.ts';
 import { type BrokerKind, cannotText, KINDS, whyNot } from '../../core/primitives/broker-kinds.ts';
-import { BODIES_NOT_SEARCHED, type MessageLife, SEARCH_LIMITS } from '../../core/primitives/message-life.ts';
+import {
+  BODIES_NOT_SEARCHED,
+  completenessText,
+  type MessageLife,
+  SEARCH_LIMITS,
+} from '../../core/primitives/message-life.ts';
 import { accepted, type Refusal, type Result, refused } from '../../core/primitives/refusal.ts';
 import { seesContents } from '../../core/state/applications/grants.ts';
 import type { TopicPlace } from '../../core/state/topic-view.ts';
@@ -119,7 +124,7 @@ class Search {
 
   /** Continues the search step at one place, and returns the step's progress there, from 0 to 1. */
   async #look(
-    { showsContents: mayRead, ...place }: SearchedPlace,
+    { showsContents: mayRead, completeSinceWallMs, ...place }: SearchedPlace,
     step: Step,
     cursor: Cursor,
   ): Promise<number> {
@@ -141,15 +146,21 @@ class Search {
     // Say how far back the topic reaches only if the search names a topic. A search of all topics would get one note
     // for each topic.
     if (step.kind === 'aside' && looked.ok && !cursor.isFound && this.#query.topic !== undefined)
-      await this.#noteReach(place);
+      await this.#noteReach(place, completeSinceWallMs);
     // Appending a space moves the cursor just past a finished place: the result sorts after this place's key, and
     // before the next key.
     Object.assign(cursor, { place: next === null ? `${placeKey(place)} ` : placeKey(place), at: next });
     return next === null ? 1 : share;
   }
 
-  async #noteReach(place: TopicPlace): Promise<void> {
+  async #noteReach(place: TopicPlace, completeSinceWallMs: number | undefined): Promise<void> {
     const oldest = await this.#searchers(place.kind).oldestLeft(place);
+    if (completeSinceWallMs !== undefined) {
+      // The present queues show nothing of the removed ones, so their own reach counts only if it is shorter.
+      const isShorter = (wallMs: number | null): boolean => wallMs === null || wallMs > completeSinceWallMs;
+      this.notes.add(completenessText(place.topic, new Date(completeSinceWallMs).toISOString()));
+      if (oldest.ok && !oldest.value.some(isShorter)) return;
+    }
     this.notes.add(
       oldest.ok
         ? reachText(place, oldest.value)

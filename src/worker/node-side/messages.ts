@@ -89,7 +89,8 @@ function* placesIn(state: MetadataState, where: Where): Generator<SearchedPlace>
     for (const place of view.places) {
       if (!isReachable(state, place) || (cluster ?? place.cluster) !== place.cluster) continue;
       const { access } = withAccess(state, place.cluster, view);
-      yield { ...place, showsContents: seesContents(access, where.reader) };
+      const { completeSinceWallMs } = view;
+      yield { ...place, showsContents: seesContents(access, where.reader), completeSinceWallMs };
     }
   }
 }

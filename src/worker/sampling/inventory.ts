@@ -98,6 +98,7 @@ export async function takeInventory(ports: Ports, cluster: string): Promise<Inve
 export const existingTopics = (
   { withBrokers }: Ports,
   places: readonly TopicPlace[],
+  ownIds: readonly string[],
 ): Promise<Result<string[]>> =>
   withBrokers(async (brokerOf) => {
     const found = await askForEach(groupBy(places, holderKey).values(), async (ofHolder) => {
@@ -106,6 +107,7 @@ export const existingTopics = (
         brokerOf(holder.kind).existing?.(
           holder,
           ofHolder.map(({ topic }) => topic),
+          ownIds,
         ) ?? accepted([])
       );
     });

@@ -79,7 +79,7 @@ type Ports = Pick<FeaturePorts, 'node' | 'results' | 'brokers' | 'withBrokers'>;
 export class Readings implements Feature {
   readonly views: InventoryViews = {
     inventory: ({ cluster }) => this.#inventoryOf(cluster),
-    existingTopics: ({ places }) => existingTopics(this.#ports, places),
+    existingTopics: ({ places, ownIds = [] }) => existingTopics(this.#ports, places, ownIds),
   };
   readonly #ports: Ports;
   /** The inventories that are being taken, by cluster. Requests share them, so that they cannot flood the brokers. */

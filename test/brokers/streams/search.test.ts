@@ -79,3 +79,17 @@ it('names the setting by which a message may have been removed', async (t) => {
   assert.match((await find('4711')).notes, /reaches back to 1970.*retention\.keepAcknowledged/);
   assert.match((await find('4711', { topic: undefined })).notes, /keepAcknowledged.*10 minutes/);
 });
+
+it('says since when a topic is complete, after a change has removed queues', async (t) => {
+  const { node, a, add, find } = await orders(t);
+  await add('left', 'order 1');
+  assert.match((await find('4711')).notes, /Retention has removed nothing/);
+  const topic = node.store.topics.get('default/orders') ?? assert.fail();
+  node.store.topics.set('default/orders', { ...topic, completeSinceWallMs: 86_400_000 });
+  const { notes } = await find('4711');
+  assert.match(notes, /orders is complete only since 1970-01-02T00:00:00.000Z, when a change of its queues/);
+  assert.doesNotMatch(notes, /Retention has removed/);
+  await add('newer', 'order 2');
+  await a.xtrim(queue(0), 'MAXLEN', 1);
+  assert.match((await find('4711')).notes, /complete only since .* reaches back to 2/);
+});

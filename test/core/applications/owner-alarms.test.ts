@@ -122,3 +122,12 @@ test('the backlog of a rewind raises nothing while it shrinks, but does if it st
   assert.deepEqual(afterRewind(4), []);
   assert.deepEqual(afterRewind(1), ['backlogTooOld']);
 });
+
+test('an alert about too many writes recommends the command that lists stock producers, where one does', () => {
+  const adviceOn = (kind: Traffic['kind']): string => {
+    const traffic = Object.assign(new Traffic('S4', { surgePerSecond: 20 }), { kind });
+    return traffic.set({ writes: 50 }).run(50).alerts[0]?.message ?? '';
+  };
+  assert.match(adviceOn('kafka'), /stock producers with: pollux topic show orders --details/);
+  assert.match(adviceOn('streams'), /CLIENT LIST/);
+});

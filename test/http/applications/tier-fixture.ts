@@ -10,10 +10,12 @@ import { join } from 'node:path';
 import { stringify } from 'yaml';
 import { ENDPOINTS } from '../../../src/contract/endpoints.ts';
 import type { Role } from '../../../src/core/access/roles.ts';
+import type { ClientRow } from '../../../src/core/leader/session-requests.ts';
 import { clusterName, groupName } from '../../../src/core/primitives/identifiers.ts';
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
 import { checkGrant } from '../../../src/core/state/applications/grants.ts';
 import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
+import type { Backlog } from '../../../src/core/topics/backlogs.ts';
 import type { GovernancePort } from '../../../src/worker/governance-port.ts';
 import { runLine, type Said } from '../../cli/run-against.ts';
 import { alike, registration } from '../../core/state/broker-set-fixture.ts';
@@ -44,10 +46,16 @@ export async function refusalOf(running: Promise<Said>): Promise<string> {
   return stderr;
 }
 
-function preparedNode(featureLevel: number): FakeNode {
+function preparedNode(featureLevel: number, clients: readonly ClientRow[]): FakeNode {
   const node = fakeNode(featureLevel);
   node.store.enforcesGrants = true;
-  node.answer = () => accepted({ kind: 'current', index: node.store.appliedIndex });
+  const list = { isComplete: true, isDealt: true, clients, leftOff: 0, undeclared: [] };
+  node.answer = ({ type }) =>
+    accepted(
+      type === 'clientList'
+        ? { kind: 'clientList', list }
+        : { kind: 'current', index: node.store.appliedIndex },
+    );
   for (const [position, cluster] of ['test', 'live'].entries()) {
     const set = { cluster: clusterName(cluster), name: groupName(`${cluster}-a`) };
     must(node.apply(registration(position + 1, { ...set, topics: [alike([`old-${cluster}`, 'TBW102'])] })));
@@ -82,27 +90,38 @@ function userOf(url: string, token: string) {
 }
 
 export async function openTier(featureLevel = FEATURE_LEVEL) {
-  const node = preparedNode(featureLevel);
+  const clients: ClientRow[] = [];
+  const node = preparedNode(featureLevel, clients);
   /**
    * The answers of the fake governance worker. By default, it finds no undeclared topics or consumer groups
-   * on the brokers.
+   * on the brokers. A function is called with the query.
    */
   const views = new Map<string, unknown>([
     ['inventory', { consumerGroups: [], undeclaredTopics: [], problems: [] }],
     ['existingTopics', accepted([])],
     ['webhookObjection', null],
   ]);
-  const view = async (name: string) =>
-    views.has(name) ? accepted(views.get(name)) : refused('overloaded', `There is no view ${name}.`);
+  const view = async (name: string, query: unknown) => {
+    if (!views.has(name)) return refused('overloaded', `There is no view ${name}.`);
+    const answer = views.get(name);
+    return accepted(typeof answer === 'function' ? answer(query) : answer);
+  };
+  const backlogs: Backlog[] = [];
   let wallMs = 1_700_000_000_000;
   const listener = await openListener(node, undefined, undefined, undefined, {
-    governance: { ...IDLE_GOVERNANCE, view: view as GovernancePort['view'] },
+    governance: {
+      ...IDLE_GOVERNANCE,
+      view: view as GovernancePort['view'],
+      backlogs: async () => accepted({ backlogs, next: null, problems: [] }),
+    },
     clock: { now: () => ({ monotonicMs: 5, wallMs: wallMs++ }) },
   });
   const { url } = listener;
   return {
     node,
     views,
+    backlogs,
+    clients,
     url,
     admin: userOf(url, TOKEN),
     withToken: (token: string) => userOf(url, token),

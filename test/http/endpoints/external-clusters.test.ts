@@ -151,7 +151,7 @@ it('a stop, a move and an apply are refused while Kafka names an obstacle to clo
   const view = async (name: string) =>
     name === 'closingPlan'
       ? accepted(accepted({ obstacle, warnings: ['It gets a size limit.'] }))
-      : accepted([]);
+      : accepted(name === 'flowList' ? { flows: [], leftOff: 0 } : []);
   const { fetch, move, advance, refusal } = await open({
     ...IDLE_GOVERNANCE,
     view: view as typeof IDLE_GOVERNANCE.view,

@@ -257,6 +257,7 @@ test('an aborted move of an ordered topic reopens the old side, and waits only f
   move.from.read = { audit: 5, billing: 5 };
   await move.run();
   assert.equal(move.state(), `ended, writes to ${OLD}`);
+  assert.equal(move.from.isReleased, false);
 });
 
 test("a former leader's round of an earlier phase does not reopen the old side", async () => {

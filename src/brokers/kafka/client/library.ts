@@ -1,7 +1,8 @@
 /** Loads the Kafka library, which is an optional peer, and replaces those of its decoders that are faulty. */
 import type { API, Reader } from '@platformatic/kafka';
+import { CLIENT_PACKAGES } from '../../../core/primitives/broker-kinds.ts';
 import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
-import { importKafka, KAFKA_PACKAGE } from './library-source.ts';
+import { importKafka } from './library-source.ts';
 
 export type KafkaLibrary = typeof import('@platformatic/kafka');
 
@@ -15,7 +16,7 @@ export async function loadKafka(): Promise<Result<KafkaLibrary>> {
   } catch (error) {
     return refused(
       'notRunning',
-      `A topic on Kafka needs the package ${KAFKA_PACKAGE}. Run: npm install ${KAFKA_PACKAGE}@1 (${causeOf(error)})`,
+      `A topic on Kafka needs the package ${CLIENT_PACKAGES.kafka}. Run: npm install ${CLIENT_PACKAGES.kafka}@1 (${causeOf(error)})`,
     );
   }
 }

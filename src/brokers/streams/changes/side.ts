@@ -20,6 +20,7 @@ import type { Remainder, Side } from '../../../core/topics/sides.ts';
 import type { BrokerHost } from '../../host.ts';
 import { consumerGroupsOn } from '../catalog.ts';
 import { allOf, type MasterSession, script, textReply } from '../master-session.ts';
+import { trimReply } from '../retention.ts';
 import { openMaster } from '../sample.ts';
 import { placeholderTopic } from '../undeclared.ts';
 import { isSealed, seal } from './cuts.ts';
@@ -28,6 +29,7 @@ import type { Master, SessionOf } from './survey.ts';
 import { mastersOf, obstaclesOf, streamKeysOn, surveyOf } from './survey.ts';
 
 const SCANNED_AT_ONCE = 1_000;
+const TRIMS_IN_A_ROUND = 100;
 
 async function hasDelayed(session: MasterSession, { cluster, name }: Topic): Promise<Result<boolean>> {
   const reply = z.tuple([textReply, z.array(z.unknown())]);
@@ -163,13 +165,21 @@ export const remainder = (host: BrokerHost, side: Side): Promise<Result<Remainde
     });
   });
 
+/** One run of the script removes a bounded number of entries, so a long Stream needs several. */
+async function empty(session: MasterSession, key: string, readers: readonly string[]): Promise<Result<null>> {
+  const command = script(TRIM_SCRIPT, [key], [HIGHEST_ENTRY_ID, ...readers]);
+  for (let runs = 0; runs < TRIMS_IN_A_ROUND; runs += 1) {
+    const trimmed = await session.ask(command, trimReply);
+    if (!trimmed.ok) return trimmed;
+    const [, isMoreDue] = trimmed.value;
+    if (!isMoreDue) return accepted(null);
+  }
+  return refused('busy', 'the handled messages of the old queues are being deleted');
+}
+
 export const release = (host: BrokerHost, side: Side): Promise<Result<unknown>> =>
   atMasters(host, side, (masters) =>
     allOf(
-      masters.flatMap(({ session, streams }) =>
-        streams.map(({ key }) =>
-          session.ask(script(TRIM_SCRIPT, [key], [HIGHEST_ENTRY_ID, ...side.readers]), z.unknown()),
-        ),
-      ),
+      masters.flatMap(({ session, streams }) => streams.map(({ key }) => empty(session, key, side.readers))),
     ),
   );

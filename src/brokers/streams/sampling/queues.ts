@@ -198,6 +198,7 @@ async function storageOf(session: MasterSession, { topic, streams }: FoundTopic)
   if (!dropped.ok) return dropped;
   return accepted({
     messages: sum(present.map(({ row }) => row.length)),
+    queueLengths: streams.slice(0, queueCountOn(topic, session.group.key)).map(({ row }) => row.length),
     bytes: sum(sizes.value),
     dropped: sum(dropped.value),
     vanished: vanished.value,

@@ -406,6 +406,8 @@ export const declaredTopicSchema = z.strictObject({
   labels: labelsSchema,
   /** While this is set, the topic is read-only. The leader removes it once its time has come. */
   writeStop: z.strictObject({ untilWallMs: wallMsSchema, by: textSchema }).optional(),
+  /** When the last change that removed queues ended. The present queues lack some earlier messages. */
+  completeSinceWallMs: wallMsSchema.optional(),
 });
 export type DeclaredTopic = Replicated<typeof declaredTopicSchema>;
 

@@ -16,6 +16,7 @@ import {
   textSchema,
   wallMsSchema,
 } from '../state-parts.ts';
+import { FORMER_QUEUES_LEVEL } from '../tier/former-queues.ts';
 import { addChange } from '../tier/history.ts';
 import { differencesText, labelsPatchSchema, patched } from '../tier/patches.ts';
 import { writeStopChange, writeStopShape } from '../tier/write-stops.ts';
@@ -288,7 +289,10 @@ function noteOrdered(store: MutableMetadata, command: Replicated<typeof noteOrde
 const level = { command: GOVERNANCE_LEVEL };
 
 export const DECLARED_TOPIC_COMMANDS = [
-  commandRule(addSchema, add, 'routes', level),
+  commandRule(addSchema, add, 'routes', {
+    ...level,
+    fields: { 'topic.completeSinceWallMs': FORMER_QUEUES_LEVEL },
+  }),
   commandRule(setSchema, set, 'routes', level),
   commandRule(stopWritesSchema, stopWrites, 'routes', level),
   commandRule(addSettledSchema, addSettled, 'nothing', { command: SETTLED_OFFSETS_LEVEL }),

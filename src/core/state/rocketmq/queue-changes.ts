@@ -10,6 +10,7 @@ import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
 import type { MetadataState, MutableMetadata } from '../state.ts';
 import { countSchema, GOVERNANCE_LEVEL, type Replicated, wallMsSchema } from '../state-parts.ts';
+import { completenessAfter } from '../tier/former-queues.ts';
 import {
   type DeclaredTopic,
   declaredTopicSchema,
@@ -200,7 +201,8 @@ function advance(store: MutableMetadata, command: Replicated<typeof advanceSchem
   // After an abort, a formerly undeclared topic may have a set without write queues. That set cannot be
   // declared, and is left as it is.
   const queues = declaredQueues(change.to.filter(({ writeQueues }) => writeQueues > 0));
-  if (queues.length > 0) store.declaredTopics.set(name, { ...topic, queues });
+  const completeness = completenessAfter(store, change, wallMs);
+  if (queues.length > 0) store.declaredTopics.set(name, { ...topic, queues, ...completeness });
   else store.declaredTopics.delete(name);
   for (const set of groupsOf(change.from).filter((one) => !groupsOf(change.to).includes(one))) {
     setListed(store.topicRemovals, name, set, true);

@@ -24,7 +24,9 @@ const marked = ({ leftClusters = [] }: Topic, keys: readonly GroupKey[], isClose
 export function afterMove(state: MetadataState, topic: Topic, { from, to }: QueueChange): Topic {
   if (state.featureLevel < KEPT_CLOSINGS_LEVEL) return topic;
   const earlier = (topic.leftClusters ?? []).filter(({ external }) => !groupsOf(from, to).includes(external));
-  const all = [...earlier, ...groupsOf(from).map((external) => ({ external, isClosed: true }))];
+  const readers = (topic.readers ?? []).map(({ name }) => name);
+  const left = { isClosed: true, ...(readers.length > 0 && { readers }) };
+  const all = [...earlier, ...groupsOf(from).map((external) => ({ external, ...left }))];
   return withLeft(
     topic,
     all.filter(({ external }) => state.externalClusters.has(external)),

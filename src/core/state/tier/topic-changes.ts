@@ -29,6 +29,7 @@ import {
   wallMsSchema,
 } from '../state-parts.ts';
 import { checkExternal, externalsOf } from './external-clusters.ts';
+import { withFormerQueues } from './former-queues.ts';
 import { addChange } from './history.ts';
 import { afterEarlyAbort, afterMove } from './left-clusters.ts';
 import { checkQueues } from './topics.ts';
@@ -281,9 +282,11 @@ function advance(store: MutableMetadata, command: Replicated<typeof advanceSchem
           abort: 'returning',
         }),
       );
-    case 'finished':
+    case 'finished': {
       record(store, { ...command, by: 'pollux' }, `queues are now ${layoutText(change.to)}`);
-      return save(store, withoutChange(afterMove(store, topic, change), change.to));
+      const changed = withFormerQueues(store, afterMove(store, topic, change), change, command.wallMs);
+      return save(store, withoutChange(changed, change.to));
+    }
     default:
       return unreachable(command.to);
   }

@@ -28,6 +28,7 @@ import {
   wallMsSchema,
 } from '../state-parts.ts';
 import { checkExternal } from './external-clusters.ts';
+import { FORMER_QUEUES_LEVEL } from './former-queues.ts';
 import { addChange } from './history.ts';
 import { KAFKA_CLOSING_LEVEL, KEPT_CLOSINGS_LEVEL, kafkaNoteSchema } from './kafka-notes.ts';
 import { differencesText, labelsPatchSchema, patched, unlessEmpty } from './patches.ts';
@@ -248,6 +249,8 @@ export const TOPIC_COMMANDS = [
       'topic.kafkaNotes.isDenied': KEPT_CLOSINGS_LEVEL,
       'topic.kafkaNotes.closedId': KEPT_CLOSINGS_LEVEL,
       'topic.leftClusters': KEPT_CLOSINGS_LEVEL,
+      'topic.leftGroups': FORMER_QUEUES_LEVEL,
+      'topic.completeSinceWallMs': FORMER_QUEUES_LEVEL,
     },
   }),
   commandRule(topicRemoveSchema, topicRemove, 'routes'),

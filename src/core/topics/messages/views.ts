@@ -26,7 +26,10 @@ export type SearchQuery = {
   readonly reader: Principal;
 };
 
-export type SearchedPlace = TopicPlace & { readonly showsContents: boolean };
+export type SearchedPlace = TopicPlace & {
+  readonly showsContents: boolean;
+  readonly completeSinceWallMs?: number | undefined;
+};
 
 export type SearchPage = {
   readonly messages: MessageLife[];

@@ -66,3 +66,13 @@ test('no order of changes, aborts and late proposals strands a queue, and a snap
   fc.assert(walk, { numRuns: 20, seed: 20_261_227 });
   assert.equal(accepted.size, 5, 'a beginning, an abort and each of the three advances were accepted');
 });
+
+test('a topic is complete only since the end of the last change that removed queues', () => {
+  const ledger = new Ledger().accept(bootstrap, registration(1));
+  const completeAfter = (queues: number): number | undefined => {
+    for (const act of ['begin', 'advance', 'advance', 'advance'])
+      ledger.accept(commandOf(ledger.store, act, queues - 1, 0));
+    return ledger.store.declaredTopics.get(name)?.completeSinceWallMs;
+  };
+  assert.deepEqual([completeAfter(64), completeAfter(2)], [undefined, 1]);
+});

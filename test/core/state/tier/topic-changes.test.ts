@@ -4,6 +4,7 @@ import fc from 'fast-check';
 import { must } from '../../../../src/core/primitives/assert.ts';
 import { groupKey, groupName, topicName } from '../../../../src/core/primitives/identifiers.ts';
 import { keyClassOf, layoutAfter, layoutText } from '../../../../src/core/primitives/queue-counts.ts';
+import type { Topic } from '../../../../src/core/state/state.ts';
 import { type NextPhase, withChangeBegunAnew } from '../../../../src/core/state/tier/topic-changes.ts';
 import { addGroup, addTopic, declared, type Ledger, MAIN } from '../ledger.ts';
 
@@ -84,4 +85,20 @@ test('the old and the new queue of any key are of one class', () => {
     keyClassOf({ from: layout({ a: 2 }), to: layout({ a: 8 }) }, 'to', { group: 'a', queue: 5 }),
     1,
   );
+});
+
+test('a finished change records the groups that it left, and since when the topic is complete, from level 10 on', () => {
+  const finished = (featureLevel: number, to: Topic['queues']) => {
+    const ledger = declared().accept(addGroup('stock', 9_000), addTopic(), { ...begin, to });
+    ledger.store.featureLevel = featureLevel;
+    const { leftGroups, completeSinceWallMs } = topicOf(ledger.accept(advance(ledger, 'finished')));
+    return [leftGroups, completeSinceWallMs];
+  };
+  const onOrders = (count: number) => [
+    { group: groupKey(MAIN, groupName('orders')), readQueues: count, writeQueues: count },
+  ];
+  assert.deepEqual(finished(10, begin.to), [['main/orders'], 1]);
+  assert.deepEqual(finished(10, onOrders(2)), [undefined, 1]);
+  assert.deepEqual(finished(10, onOrders(8)), [undefined, undefined]);
+  assert.deepEqual(finished(9, begin.to), [undefined, undefined]);
 });
