@@ -18,7 +18,8 @@ const SECTIONS: readonly (readonly [heading: string, pattern: RegExp])[] = [
   ['Redis groups and failovers', /^pollux_(group|move|confirmations|suspicions)/],
   ['Redis servers', /^pollux_replica/],
   ['RocketMQ', /^pollux_(broker|registered|sync_state)/],
-  ['IDCs, topics and clients', /^pollux_(idc|topics|client|consumer)/],
+  ['IDCs, topics and clients', /^pollux_(idc|cluster|topic|client|consumer)/],
+  ['Inspection of masters', /^pollux_(inspection|master)/],
   ['Listeners', /^pollux_(listener|cut|refused)/],
   ['Nodes', /^pollux_/],
 ];

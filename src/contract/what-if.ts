@@ -1,6 +1,6 @@
 /** Forecasts of what a failure would cost, from the current state and probe results. A request changes nothing. */
 import { z } from 'zod';
-import { FAILURE_KINDS } from './choices.ts';
+import { capacityKey, FAILURE_KINDS } from './choices.ts';
 import { type EndpointEntry, none, read } from './endpoint-shapes.ts';
 import {
   brokerKindSchema,
@@ -40,6 +40,16 @@ const whatIfQuerySchema = z.strictObject({
     .transform(Number)
     .optional(),
 });
+
+/**
+ * The IDC's declared capacity. The key-value store accepts any text, so a value that is not a valid rate counts as
+ * undeclared.
+ */
+export function declaredCapacity(keyValues: ReadonlyMap<string, string>, idc: string): number | null {
+  return (
+    whatIfQuerySchema.shape.capacityBytesPerSecond.safeParse(keyValues.get(capacityKey(idc))).data ?? null
+  );
+}
 
 /**
  * `unaffected`: no acknowledgement waits. `goesOn`: the master stays, and writes may pause until a slave has left the sync

@@ -33,8 +33,8 @@ import type { GovernancePort } from '../worker/governance-port.ts';
 import { brokerMeasures } from './broker-measures.ts';
 import { flowMeasures } from './flow-measures.ts';
 import { setHealth } from './health-measures.ts';
+import { setInspection } from './inspection-measures.ts';
 import type { NodeAlerts } from './node-alerts.ts';
-import { setProbes } from './probe-measures.ts';
 import { rocketmqAnswers } from './rocketmq-answers.ts';
 import { serviceMeasures } from './service-measures.ts';
 import { setAnswerTimes, setTraffic } from './traffic-measures.ts';
@@ -309,7 +309,7 @@ export function nodeMetrics(sources: MetricSources): NodeMetrics {
   const setServices = serviceMeasures(measures, sources);
   return {
     page: async () => {
-      await Promise.all([setFlows(), setServices(), setProbes(measures, sources)]);
+      await Promise.all([setFlows(), setServices(), setInspection(measures, sources)]);
       await inSlices(setLargeGauges(measures, sources, [brokers, answers]));
       setConsensus(measures, nodeApi);
       setPeers(measures, peers());

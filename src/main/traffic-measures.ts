@@ -1,5 +1,6 @@
 /** The metrics of traffic: what is written to groups and IDCs, how far slaves lag, and how fast the other nodes answer. */
 
+import { declaredCapacity } from '../contract/what-if.ts';
 import { sumTraffic } from '../core/detection/write-rates.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import type { GroupKey } from '../core/primitives/identifiers.ts';
@@ -14,6 +15,7 @@ const GAUGES = [
   'pollux_group_written_bytes_per_second',
   'pollux_broker_set_written_bytes_per_second',
   'pollux_idc_written_bytes_per_second',
+  'pollux_idc_capacity_bytes_per_second',
   'pollux_replica_lag_seconds',
 ] as const;
 
@@ -41,6 +43,8 @@ export function* setTraffic(measures: Measures, nodeApi: Pick<NodeApi, 'state' |
   for (const [idc, { masters, bytesPerSecond }] of yield* sumTraffic(nodeApi.state(), rateOf)) {
     measures.set('pollux_idc_masters', { idc }, masters);
     if (bytesPerSecond !== null) measures.set('pollux_idc_written_bytes_per_second', { idc }, bytesPerSecond);
+    const capacity = declaredCapacity(nodeApi.state().keyValues, idc);
+    if (capacity !== null) measures.set('pollux_idc_capacity_bytes_per_second', { idc }, capacity);
   }
 }
 

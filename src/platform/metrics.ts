@@ -84,6 +84,42 @@ export const METRICS = {
     help: 'Time to write and consume the last probe message from the IDC; absent if it failed.',
     labels: ['group', 'idc'],
   },
+  pollux_master_memory_used_bytes: {
+    kind: 'gauge',
+    help: 'Memory that the master of a Redis group with topics uses; on the leader.',
+    labels: ['group'],
+  },
+  pollux_master_memory_limit_bytes: {
+    kind: 'gauge',
+    help: 'The maxmemory of the master of a Redis group with topics, if it has one; on the leader.',
+    labels: ['group'],
+  },
+  pollux_master_disk_used_ratio: {
+    kind: 'gauge',
+    help: 'Used share of the disk that holds the commit log of a RocketMQ master; on the leader.',
+    labels: ['group'],
+  },
+  // The label is not named `cluster`, because many Prometheus setups give that label to every target.
+  pollux_cluster_written_per_second: {
+    kind: 'gauge',
+    help: 'Messages written to the topics of a cluster in a second; on the leader.',
+    labels: ['broker_cluster'],
+  },
+  pollux_topic_written_per_second: {
+    kind: 'gauge',
+    help: 'Messages written to a topic in a second; on the leader.',
+    labels: ['broker_cluster', 'topic'],
+  },
+  pollux_topics_left_off: {
+    kind: 'gauge',
+    help: 'Topics that have no series, because there are too many; on the leader.',
+    labels: [],
+  },
+  pollux_idc_capacity_bytes_per_second: {
+    kind: 'gauge',
+    help: 'Write rate that an IDC is declared to carry; absent if none is declared.',
+    labels: ['idc'],
+  },
   pollux_idc_written_bytes_per_second: {
     kind: 'gauge',
     help: 'Total write rate of the masters in an IDC; absent if this node can measure none of them.',

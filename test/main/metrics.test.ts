@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { capacityKey } from '../../src/contract/choices.ts';
 import { aboutGroup, aboutIdc } from '../../src/core/alerts/subject.ts';
 import type { Observation } from '../../src/core/detection/evidence.ts';
 import {
@@ -77,7 +78,33 @@ describe('node metrics', () => {
       },
     ],
     inspection: {
-      groups: [{ cluster: 'main', group: 'orders-a', probes: [{ idc: 'idc-a', light: 'ok', tookMs: 2 }] }],
+      groups: [
+        {
+          cluster: 'main',
+          group: 'orders-a',
+          probes: [{ idc: 'idc-a', light: 'ok', tookMs: 2 }],
+          memory: { usedBytes: 30, limitBytes: 100 },
+        },
+        {
+          cluster: 'main',
+          group: 'unlimited',
+          probes: [],
+          memory: { usedBytes: 40, limitBytes: null },
+          disk: { usedBytes: 9, usedShare: null },
+        },
+        { cluster: 'mq', group: 'broker-a', probes: [], memory: null, disk: { usedShare: 0.25 } },
+      ],
+      clusters: [
+        { cluster: 'main', written: { perSecond: 0 } },
+        { cluster: 'mq', written: { perSecond: null } },
+      ],
+    },
+    topicMeasures: {
+      leftOff: 3,
+      topics: [
+        { cluster: 'main', topic: 'orders', writtenPerSecond: 0 },
+        { cluster: 'mq', topic: 'orders', writtenPerSecond: null },
+      ],
     },
   };
   const sampling = { ...IDLE_GOVERNANCE, view: async (name) => accepted(VIEWS[name]) } as GovernancePort;
@@ -378,6 +405,7 @@ describe('node metrics', () => {
   test('every metric of the list has a value', async () => {
     const { node, metrics, page } = scenery(sampling);
     node.store.applications.set('main/shop', applicationOf('shop', 'S1', ['orders']));
+    node.store.keyValues.set(capacityKey('idc-a'), '500');
     Object.assign(node, { clientFigures: () => new World().registry.figures() });
     metrics.persisted(1, 1);
     metrics.stalled(1);
@@ -424,6 +452,29 @@ describe('node metrics', () => {
     assert.deepEqual(without, []);
     node.alertRows = [];
     assert.ok(!(await page()).some((line) => line.startsWith('pollux_alert_cause')));
+  });
+
+  test('the gauges for forecasts have only known figures, and end with the leadership', async () => {
+    const { node, metrics, page } = scenery(sampling);
+    tellOfBrokerSets(node, metrics);
+    node.store.keyValues.set(capacityKey('idc-a'), '500');
+    node.store.keyValues.set(capacityKey('idc-b'), 'plenty');
+    const gauges = async () =>
+      (await page()).filter((line) => /^pollux_(master|cluster|topics?|idc_capacity)_/.test(line));
+    assert.deepEqual(await gauges(), [
+      'pollux_master_memory_used_bytes{group="main/orders-a"} 30',
+      'pollux_master_memory_used_bytes{group="main/unlimited"} 40',
+      'pollux_master_memory_limit_bytes{group="main/orders-a"} 100',
+      'pollux_master_disk_used_ratio{group="mq/broker-a"} 0.25',
+      'pollux_cluster_written_per_second{broker_cluster="main"} 0',
+      'pollux_topic_written_per_second{broker_cluster="main",topic="orders"} 0',
+      'pollux_topics_left_off 3',
+      'pollux_idc_capacity_bytes_per_second{idc="idc-a"} 500',
+    ]);
+    const status = node.status();
+    Object.assign(node, { status: () => ({ ...status, role: 'follower' }) });
+    node.store.keyValues.clear();
+    assert.deepEqual(await gauges(), ['pollux_topics_left_off 0']);
   });
 
   test('what is gone is not shown any more', async () => {

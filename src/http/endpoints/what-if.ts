@@ -1,12 +1,10 @@
 /** Forecasts what a failure would cost. The node answers from its own view, with or without a leader. */
 
 import type { z } from 'zod';
-import { capacityKey } from '../../contract/choices.ts';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
-import type { GroupForecastAnswer, WhatIfAnswer } from '../../contract/what-if.ts';
+import { declaredCapacity, type GroupForecastAnswer, type WhatIfAnswer } from '../../contract/what-if.ts';
 import type { NodeApi } from '../../core/node/node-api.ts';
 import { viewsOf } from '../../core/node/views.ts';
-import type { SiteName } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { Steps } from '../../core/primitives/steps.ts';
 import type { Failure } from '../../core/what-if/aftermath.ts';
@@ -47,16 +45,6 @@ function rowView(row: Row): GroupForecastAnswer {
   };
 }
 
-/**
- * The IDC's declared capacity. The key-value store accepts any text, so a value that is not a valid rate counts as
- * undeclared.
- */
-function declaredRate(nodeApi: NodeApi, idc: SiteName): number | null {
-  const text = nodeApi.state().keyValues.get(capacityKey(idc));
-  const parsed = ENDPOINTS.whatIf.query.shape.capacityBytesPerSecond.safeParse(text);
-  return parsed.data ?? null;
-}
-
 function* answer(
   { nodeApi, clock, provenRate }: HttpListenerPorts,
   query: Query,
@@ -70,7 +58,7 @@ function* answer(
   if (!understood.ok) return understood;
   const { text, command, isMaster = false } = understood.value;
   const { rows, ...sums } = yield* forecast(present, views, understood.value, (idc) => ({
-    declaredBytesPerSecond: query.capacityBytesPerSecond ?? declaredRate(nodeApi, idc),
+    declaredBytesPerSecond: query.capacityBytesPerSecond ?? declaredCapacity(nodeApi.state().keyValues, idc),
     provenBytesPerSecond: provenRate?.(idc) ?? null,
   }));
   yield 1;

@@ -111,6 +111,14 @@ export function flowViews(tracker: FlowTracker, ownership: () => Ownership, nowM
         history: tracker.history(name, nowMs()),
       };
     },
+    topicMeasures({ limit }) {
+      const all = [...tracker.topics()].sort(busiestFirst);
+      const shown = all.slice(0, limit);
+      return {
+        topics: shown.map(({ cluster, topic, writtenPerSecond }) => ({ cluster, topic, writtenPerSecond })),
+        leftOff: all.length - shown.length,
+      };
+    },
     topicRateList(filter) {
       const found = tracker.topics().filter((topic) => matches(filter, { ...topic, ...ofTopic(topic) }));
       const shown = found.sort(busiestFirst).slice(0, filter.limit);

@@ -37,11 +37,18 @@ export type Listed = {
   readonly problems: { readonly cluster: string; readonly group: string; readonly message: string }[];
 };
 
+/** The write rates for `/metrics`. They leave out the queues, because every scrape copies them between threads. */
+export type TopicMeasures = {
+  readonly topics: Pick<TopicRate, 'cluster' | 'topic' | 'writtenPerSecond'>[];
+  readonly leftOff: number;
+};
+
 export type FlowViews = {
   flowList(filter: FlowFilter): Listed & { readonly flows: FlowRow[] };
   /** Returns the details of one flow, or null if no sample has shown this consumer group in this topic. */
   flowGet(name: FlowName): FlowDetail | null;
   topicRateList(filter: FlowFilter): Listed & { readonly topics: TopicRate[] };
+  topicMeasures(query: { readonly limit: number }): TopicMeasures;
 };
 
 /**

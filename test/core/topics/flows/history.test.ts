@@ -37,3 +37,13 @@ test("a topic's writes are kept from the first sample on, with a gap where its m
   assert.deepEqual([rates[0], rates.includes(null), rates.at(-1)], [4, true, 20]);
   assert.equal(historyOf(), undefined, 'a list of all topics would be too large with it');
 });
+
+test("the metrics get a topic's rate, and none while its master cannot be sampled", () => {
+  const traffic = new Traffic();
+  const rates = () => traffic.views.topicMeasures({ limit: 1 }).topics.map((one) => one.writtenPerSecond);
+  assert.deepEqual(rates(), [4]);
+  assert.deepEqual(traffic.views.topicMeasures({ limit: 0 }), { topics: [], leftOff: 1 });
+  traffic.problem = 'connection refused';
+  traffic.run(5);
+  assert.deepEqual(rates(), [null]);
+});

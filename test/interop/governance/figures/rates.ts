@@ -33,6 +33,26 @@ type Count = 'written' | 'consumed' | (typeof READERS)[number];
 type Shown = { readonly where: string; readonly count: Count; readonly perSecond: number | null | undefined };
 type Scene = { readonly ground: Ground; readonly brokers: Brokers; readonly team: ReturnType<typeof teamOf> };
 
+const metricsOfLeader = async ({ tier }: Ground): Promise<string> =>
+  String((await tier.call('GET', '/metrics', undefined, await tier.leader())).body);
+
+/** The value of the series that has a label with this value, or NaN. */
+const gaugeIn = (metrics: string, name: string, labelValue: string): number =>
+  Number(new RegExp(`^${name}\\{.*"${labelValue}".* (\\S+)$`, 'm').exec(metrics)?.[1]);
+
+/** Waits until the leader exports the figure from which the forecasts tell when each master is full. */
+async function usageIsExported({ ground, brokers }: Scene, tell: (line: string) => void): Promise<void> {
+  const name =
+    brokers.kind === 'streams' ? 'pollux_master_memory_used_bytes' : 'pollux_master_disk_used_ratio';
+  for (const group of brokers.groups) {
+    const usage = await eventually(`${group} has ${name}`, async () => {
+      const value = gaugeIn(await metricsOfLeader(ground), name, `${brokers.cluster}/${group}`);
+      return value > 0 ? value : null;
+    });
+    tell(`${name} of ${group}: ${usage}`);
+  }
+}
+
 async function figuresOfFlow(
   { team }: Scene,
   reader: (typeof READERS)[number],
@@ -40,10 +60,7 @@ async function figuresOfFlow(
 ): Promise<Shown[]> {
   const consumerGroup = `${team.name}-${reader}`;
   const flow = await team.flow(team.name, consumerGroup);
-  const metric = (name: string): number =>
-    Number(
-      new RegExp(`^pollux_flow_${name}_per_second\\{.*"${consumerGroup}".* (\\S+)$`, 'm').exec(metrics)?.[1],
-    );
+  const metric = (name: string): number => gaugeIn(metrics, `pollux_flow_${name}_per_second`, consumerGroup);
   const views = {
     total: [flow],
     queues: flow.queues,
@@ -82,9 +99,9 @@ async function figuresOfSessions({ ground, brokers: { kind, cluster }, team }: S
 }
 
 async function allFigures(scene: Scene): Promise<Shown[]> {
-  const { admin, tier } = scene.ground;
+  const { admin } = scene.ground;
   const { cluster } = scene.brokers;
-  const metrics = String((await tier.call('GET', '/metrics', undefined, await tier.leader())).body);
+  const metrics = await metricsOfLeader(scene.ground);
   const query = { cluster, topic: scene.team.name };
   const [topic] = taken(await admin.call('topicRateList', { query }), 'the rates').topics;
   // The whole cluster's rate can be compared with this topic's counts, because the other cases write only a few
@@ -97,6 +114,16 @@ async function allFigures(scene: Scene): Promise<Shown[]> {
     ...(await Promise.all(READERS.map((reader) => figuresOfFlow(scene, reader, metrics)))).flat(),
     ...(await figuresOfSessions(scene)),
     { where: 'topic', count: 'written', perSecond: topic?.writtenPerSecond },
+    {
+      where: 'topic, metric',
+      count: 'written',
+      perSecond: gaugeIn(metrics, 'pollux_topic_written_per_second', scene.team.name),
+    },
+    {
+      where: 'cluster, metric',
+      count: 'written',
+      perSecond: gaugeIn(metrics, 'pollux_cluster_written_per_second', cluster),
+    },
     { where: 'inspection, written', count: 'written', perSecond: health?.written.perSecond },
     { where: 'inspection, consumed', count: 'consumed', perSecond: health?.consumed.perSecond },
   ];
@@ -184,6 +211,7 @@ export async function ratesAreTrue(
       return queues.every(({ consumedPerSecond }) => (consumedPerSecond ?? 0) > 0);
     });
     await compare({ ground, brokers, team }, counts, tell);
+    await usageIsExported({ ground, brokers, team }, tell);
   } finally {
     clearInterval(timer);
     end.abort();
