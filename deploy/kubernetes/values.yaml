@@ -75,7 +75,7 @@ networkPolicy:
   # Who may reach nodes, gateways and Redis servers, besides the release's own pods. Add Prometheus here.
   clients: [{ podSelector: {} }]
 
-# A ServiceMonitor and a PrometheusRule for the Prometheus operator.
+# A ServiceMonitor and the PrometheusRules of alerts and forecasts, for the Prometheus operator.
 monitoring:
   enabled: false
   labels: {}

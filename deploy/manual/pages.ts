@@ -1,4 +1,4 @@
-/** The generated pages of the manual and the chart's alert rules, by their path from the root of the project. */
+/** The generated pages of the manual and the chart's Prometheus rules, by their path from the root of the project. */
 import { readFileSync } from 'node:fs';
 import { alertsPage } from './alerts-page.ts';
 import { brokerSettingsPage } from './broker-settings-page.ts';
@@ -11,11 +11,12 @@ import { metricsPage } from './metrics-page.ts';
 import { rolesPage } from './roles-page.ts';
 
 /** Helm reads no file outside a chart, and `npm pack` leaves out links. So the chart has a copy. */
-const chartRules = (): string =>
-  `# Copied from deploy/observe/alerts.yml by \`npm run docs:reference\`.\n${readFileSync('deploy/observe/alerts.yml', 'utf8')}`;
+const chartRules = (file: string): string =>
+  `# Copied from deploy/observe/${file} by \`npm run docs:reference\`.\n${readFileSync(`deploy/observe/${file}`, 'utf8')}`;
 
 export const GENERATED_PAGES: Readonly<Record<string, () => string | Promise<string>>> = {
-  'deploy/kubernetes/files/alerts.yml': chartRules,
+  'deploy/kubernetes/files/alerts.yml': () => chartRules('alerts.yml'),
+  'deploy/kubernetes/files/forecasts.yml': () => chartRules('forecasts.yml'),
   'docs/reference/alerts.md': alertsPage,
   'docs/reference/application-file.md': applicationFilePage,
   'docs/reference/broker-kinds.md': kindsPage,

@@ -5,6 +5,7 @@ global:
 
 rule_files:
   - alerts.yml
+  - forecasts.yml
 
 # alertmanager.yml is an example of its routes.
 alerting:

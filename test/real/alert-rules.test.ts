@@ -4,9 +4,6 @@
  */
 
 import assert from 'node:assert/strict';
-import { spawnSync } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
-import path from 'node:path';
 import { after, before, test } from 'node:test';
 import { alertListAnswerSchema } from '../../src/contract/alerts.ts';
 import { RESPONSE } from '../../src/rocketmq/wire/codes.ts';
@@ -14,10 +11,10 @@ import { ScriptedBroker } from '../rocketmq/client/scripted-broker.ts';
 import { acceptedByController, BrokerCaller, CONTROLLER_ELECTION } from '../support/broker-caller.ts';
 import { eventually } from '../support/eventually.ts';
 import { type Ground, operate, prepareGround } from '../support/ground.ts';
+import { type InputSeries, passesPromtool } from '../support/promtool.ts';
 import type { RedisServer } from '../support/redis-server.ts';
 import { remotingClient } from '../support/remoting-client.ts';
 import { type Condition, repeatOn } from '../support/repeat-on.ts';
-import { repositoryRoot } from '../support/repository.ts';
 import type { TierNode } from '../support/tier.ts';
 
 const HEARTBEAT_MS = 200;
@@ -46,24 +43,13 @@ const server = (id: string): RedisServer =>
   ground.groups.flatMap(({ servers }) => servers).find((one) => one.id === id)?.redis ?? assert.fail(id);
 
 /** The series of one node with the labels that Prometheus adds, each held at its value. */
-async function scrape(node: TierNode): Promise<{ readonly series: string; readonly values: string }[]> {
+async function scrape(node: TierNode): Promise<InputSeries[]> {
   const page = node.isRunning() ? await (await fetch(`${node.httpUrl}/metrics`)).text() : '';
   const lines = `${page}\nup ${Number(node.isRunning())}`.matchAll(/^(pollux_\w+|up)(?:\{(.*)\})? (\S+)$/gm);
   return [...lines].map(([, name, labels, value]) => ({
     series: `${name}{job="pollux",instance="${node.name}",${labels ?? ''}}`,
     values: `${value}x${HELD_MINUTES}`,
   }));
-}
-
-/** Runs one of promtool's unit tests on the shipped rules. */
-function passesPromtool(unitTest: object): true {
-  const file = path.join(ground.tier.directory, 'rules-test.json');
-  const rules = path.join(repositoryRoot, 'deploy/observe/alerts.yml');
-  writeFileSync(file, JSON.stringify({ rule_files: [rules], tests: [{ interval: '1m', ...unitTest }] }));
-  const { status, stdout, stderr, error } = spawnSync('promtool', ['test', 'rules', file], {
-    encoding: 'utf8',
-  });
-  return status === 0 || assert.fail(error?.message ?? `${stdout}${stderr}`);
 }
 
 /** Waits until exactly these critical rules would fire, if the nodes' present series lasted. */
@@ -75,7 +61,7 @@ const criticalRulesAre = (...expected: readonly string[]): Promise<true> =>
       exp_samples: expected.map((labels) => ({ labels: `{${labels}}`, value: 1 })),
     };
     const series = (await Promise.all(ground.tier.nodes.map(scrape))).flat();
-    return passesPromtool({ input_series: series, promql_expr_test: [check] });
+    return passesPromtool('alerts.yml', { input_series: series, promql_expr_test: [check] });
   });
 
 /** A broker that answers probes, and sends heartbeats to every node once `beat` is called. */
@@ -180,7 +166,7 @@ test("an owner's alert has its own cause, although the leader was last scraped b
     cause: 'stuck',
   };
   const expected = { exp_labels: { ...labels, name: 'backlogTooLarge' }, exp_annotations: annotations };
-  passesPromtool({
+  passesPromtool('alerts.yml', {
     input_series: input.map((series) => ({ series, values: '1x1' })),
     alert_rule_test: [{ eval_time: '1m', alertname: 'PolluxOwnerAlert', exp_alerts: [expected] }],
   });
@@ -196,7 +182,7 @@ test('no critical alert of an owner equals a warning in the labels that stock in
     eval_time: '1m',
     exp_samples: [{ labels: '{}', value: 2 }],
   }));
-  passesPromtool({
+  passesPromtool('alerts.yml', {
     input_series: input.map((series) => ({ series, values: '1x1' })),
     promql_expr_test: checks,
   });
@@ -228,7 +214,7 @@ test('a page says what clients cannot do, then why, and then what to do', () => 
       },
     },
   };
-  passesPromtool({
+  passesPromtool('alerts.yml', {
     input_series: input.map((series) => ({ series, values: '1x1' })),
     alert_rule_test: Object.entries(expected).map(([alertname, alert]) => ({
       eval_time: '1m',
@@ -258,7 +244,7 @@ test('of the critical rules, only those about another failure lack the label by 
     eval_time: `${HELD_MINUTES}m`,
     exp_samples: firing.map((labels) => ({ labels, value: 1 })),
   };
-  passesPromtool({
+  passesPromtool('alerts.yml', {
     input_series: input.map((series) => ({ series, values: `1x${HELD_MINUTES}` })),
     promql_expr_test: [check],
   });
@@ -311,7 +297,10 @@ test('a tier whose voters are all at one site fires a critical rule', () => {
     eval_time: `${HELD_MINUTES}m`,
     exp_samples: [{ labels: '{alertname="PolluxOneSiteOnly"}', value: 1 }],
   };
-  passesPromtool({ input_series: [{ series, values: `1x${HELD_MINUTES}` }], promql_expr_test: [check] });
+  passesPromtool('alerts.yml', {
+    input_series: [{ series, values: `1x${HELD_MINUTES}` }],
+    promql_expr_test: [check],
+  });
 });
 
 test('without a majority, a group that loses its slave still fires a critical rule with its name', async () => {

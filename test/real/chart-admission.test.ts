@@ -111,7 +111,10 @@ test('the custom resources are rendered, with our rules', async () => {
   const manifests = await renderChart(ZONES, EVERYTHING, 'tls.issuerRef.name=company,redis.tls=true');
   const specsOf = (wanted: string) => manifests.filter(({ kind }) => kind === wanted).map(({ spec }) => spec);
   assert.deepEqual([specsOf('Certificate').length, specsOf('ServiceMonitor').length], [6, 1]);
-  assert.deepEqual(specsOf('PrometheusRule'), [parse(readText('deploy/observe/alerts.yml'))]);
+  assert.deepEqual(specsOf('PrometheusRule'), [
+    parse(readText('deploy/observe/alerts.yml')),
+    parse(readText('deploy/observe/forecasts.yml')),
+  ]);
 });
 
 test('a value can switch a setting off, and the schema refuses a missing zone and a mistyped key', async () => {

@@ -4,16 +4,23 @@
  */
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
+import { capacityKey } from '../../src/contract/choices.ts';
 import type { PulseFrame, PulseGroup } from '../../src/contract/pulse.ts';
 import { ScriptedBroker } from '../rocketmq/client/scripted-broker.ts';
 import { BrokerCaller, CONTROLLER_ELECTION } from '../support/broker-caller.ts';
 import { eventually } from '../support/eventually.ts';
-import { type Ground, prepareGround, TWO_GROUPS } from '../support/ground.ts';
+import { type Ground, prepareGround, TWO_GROUPS, taken } from '../support/ground.ts';
 import { type PulseReader, readPulse } from '../support/pulse-reader.ts';
 import { remotingClient } from '../support/remoting-client.ts';
 import { repeatOn } from '../support/repeat-on.ts';
 import { startWriteLoad } from '../support/write-load.ts';
-import { missingOf, seriesOf, seriesOfCatalogue, shippedQueries } from './observe-queries.ts';
+import {
+  missingOf,
+  seriesOf,
+  seriesOfCatalogue,
+  shippedQueries,
+  withRecordedSeries,
+} from './observe-queries.ts';
 
 const SET = 'broker-a';
 const SET_BYTES_PER_MS = 50;
@@ -56,7 +63,11 @@ async function startBrokerSet(): Promise<void> {
 }
 
 before(async () => {
-  ground = await prepareGround({ layout: TWO_GROUPS.slice(0, 1), onShortage: 'degrade' });
+  ground = await prepareGround({
+    layout: TWO_GROUPS.slice(0, 1),
+    onShortage: 'degrade',
+    redisConfig: ['maxmemory 200mb'],
+  });
   reader = await readPulse(ground.tier.nodes[2].httpUrl, '?groups=default/orders-a');
   await startBrokerSet();
 });
@@ -124,10 +135,14 @@ describe('live figures', () => {
   it('have every metric, label and value that the rules and dashboards use', async () => {
     const queries = shippedQueries();
     assert.ok(queries.length > 50);
-    const series = await eventually('a node shows all of it', async () => {
-      const shown = seriesOf(await (await fetch(`${ground.tier.nodes[0].httpUrl}/metrics`)).text());
+    const capacity = { key: capacityKey('idc-b'), value: '40000000' };
+    taken(await ground.admin.call('keyValueSet', { body: capacity }), 'the capacity');
+    const series = await eventually('the leader shows all of it', async () => {
+      const leader = await ground.tier.leader();
+      const shown = seriesOf(await (await fetch(`${leader.httpUrl}/metrics`)).text());
+      const known = withRecordedSeries([...shown, ...seriesOfCatalogue()]);
       assert.deepEqual(
-        queries.flatMap((query) => missingOf(query, [...shown, ...seriesOfCatalogue()])),
+        queries.flatMap((query) => missingOf(query, known)),
         [],
       );
       return shown;

@@ -32,15 +32,37 @@ const rulesSchema = z.object({
   ),
 });
 
+/** Only recording rules are allowed, because a forecast must never page. */
+const forecastsSchema = z.object({
+  groups: z.array(
+    z.object({
+      interval: z.string(),
+      rules: z.array(
+        z.strictObject({
+          record: z.string(),
+          expr: z.string(),
+          labels: z.record(z.string(), z.string()).default({}),
+        }),
+      ),
+    }),
+  ),
+});
+
+export const forecastGroups = () => forecastsSchema.parse(read('forecasts.yml')).groups;
+const forecastRules = () => forecastGroups().flatMap(({ rules }) => rules);
+
 const dashboardSchema = z.object({
   templating: z.object({
     list: z.array(z.object({ name: z.string(), type: z.string(), query: z.string() })),
   }),
   panels: z.array(
-    z.object({
-      title: z.string(),
-      targets: z.array(z.object({ expr: z.string(), legendFormat: z.string().default('') })).min(1),
-    }),
+    z.union([
+      z.object({ type: z.literal('row') }),
+      z.object({
+        title: z.string(),
+        targets: z.array(z.object({ expr: z.string(), legendFormat: z.string().default('') })).min(1),
+      }),
+    ]),
   ),
 });
 
@@ -52,9 +74,11 @@ function queriesOfDashboard(file: string): Query[] {
       const [, expression = query, label] = /^label_values\((.*), (\w+)\)$/.exec(query) ?? [];
       return { of: `variable ${name}`, expression, texts: `{{${label}}}` };
     }),
-    ...panels.flatMap(({ title, targets }) =>
-      targets.map(({ expr, legendFormat }) => ({ of: title, expression: expr, texts: legendFormat })),
-    ),
+    ...panels
+      .filter((panel) => 'targets' in panel)
+      .flatMap(({ title, targets }) =>
+        targets.map(({ expr, legendFormat }) => ({ of: title, expression: expr, texts: legendFormat })),
+      ),
   ];
 }
 
@@ -66,6 +90,7 @@ export function shippedQueries(): Query[] {
       expression: expr,
       texts: Object.values(annotations).join(),
     })),
+    ...forecastRules().map(({ record, expr }) => ({ of: record, expression: expr, texts: '' })),
     ...readdirSync(FOLDER)
       .filter((file) => file.endsWith('.json'))
       .flatMap(queriesOfDashboard),
@@ -78,7 +103,7 @@ type Series = { readonly name: string; readonly labels: ReadonlyMap<string, stri
 const OF_PROMETHEUS = ['job', 'instance'];
 const MATCHER = /(\w+)(=~|!~|!=|=)"([^"]*)"/g;
 const GROUPING = /\b(?:by|on) \(([^)]*)\)/g;
-const OPERATORS = ['and', 'or', 'unless'];
+const OPERATORS = ['and', 'or', 'unless', 'bool', 'offset'];
 
 export function seriesOf(page: string): Series[] {
   const lines = [...page.matchAll(/^(\w+)(\{.*\})? \S+$/gm)];
@@ -121,12 +146,25 @@ export const seriesOfCatalogue = (): Series[] => [
   ...seriesOfAlerts('pollux_alert'),
   ...seriesOfAlerts('pollux_alert_lost_idc'),
   ...seriesOfOwners(),
+  // Only a real RocketMQ broker reports its disk. `interop/governance` reads this series from one.
+  { name: 'pollux_master_disk_used_ratio', labels: new Map([['group', '']]) },
 ];
+
+/** Adds the series that the forecasts record. They have the labels of the rule, and those of the series that it reads. */
+export function withRecordedSeries(scraped: readonly Series[]): Series[] {
+  const all = [...scraped];
+  for (const { record, expr, labels } of forecastRules()) {
+    const sources = new Set(selectorsOf(expr).map(({ name }) => name));
+    for (const source of all.filter(({ name }) => sources.has(name)))
+      all.push({ name: record, labels: new Map([...source.labels, ...Object.entries(labels)]) });
+  }
+  return all;
+}
 
 /** Every word that is no function, operator, label or duration is a metric. */
 function selectorsOf(expression: string): { readonly name: string; readonly matchers: string }[] {
   const bare = expression.replace(GROUPING, '').replace(/\[[^\]]*\]/g, '');
-  return [...bare.matchAll(/\b([a-z_]\w*)(\{[^}]*\})?(\s*\()?/g)]
+  return [...bare.matchAll(/\b([a-z_][\w:]*)(\{[^}]*\})?(\s*\()?/g)]
     .filter(([, name = '', , call]) => call === undefined && !OPERATORS.includes(name))
     .map(([, name = '', matchers = '']) => ({ name, matchers }));
 }

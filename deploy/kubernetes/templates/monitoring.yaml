@@ -29,4 +29,10 @@ kind: PrometheusRule
 metadata: { name: {{ $app }}, labels: {{ toJson .Values.monitoring.labels }} }
 spec:
   {{- .Files.Get "files/alerts.yml" | nindent 2 }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata: { name: {{ $app }}-forecasts, labels: {{ toJson .Values.monitoring.labels }} }
+spec:
+  {{- .Files.Get "files/forecasts.yml" | nindent 2 }}
 {{- end }}

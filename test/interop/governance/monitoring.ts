@@ -49,7 +49,7 @@ function writeFiles({ directory, tier, receiver }: Place, teams: readonly string
     for (const [path, value] of changes) document.setIn(path, value);
     writeFileSync(join(directory, file), document.toString());
   };
-  copyFileSync(shipped('alerts.yml'), join(directory, 'alerts.yml'));
+  for (const file of ['alerts.yml', 'forecasts.yml']) copyFileSync(shipped(file), join(directory, file));
   const targets = tier.nodes.map(({ name, httpUrl }) => ({
     targets: [new URL(httpUrl).host],
     labels: { instance: name },
