@@ -52,7 +52,8 @@ function retryFigures({ retries }: FlowDetailAnswer): Figure[] {
 }
 
 function FlowFigures({ flow }: { readonly flow: FlowDetailAnswer }) {
-  const zeroNote = flow.backlog > 0 && flow.timeToZeroMs === null ? 'it is not shrinking' : undefined;
+  const isBehind = flow.backlog > 0 && flow.cause !== 'none' && !flow.isRetrying;
+  const zeroNote = isBehind && flow.timeToZeroMs === null ? 'it is not shrinking' : undefined;
   return (
     <Figures
       figures={[
@@ -60,7 +61,7 @@ function FlowFigures({ flow }: { readonly flow: FlowDetailAnswer }) {
         ['Oldest message', spanText(flow.oldestAgeMs)],
         ['Written', perSecondText(flow.writtenPerSecond)],
         ['Consumed', perSecondText(flow.consumedPerSecond)],
-        ['Time to zero', spanText(flow.timeToZeroMs), flow.cause === 'none' ? undefined : zeroNote],
+        ['Time to zero', spanText(flow.timeToZeroMs), zeroNote],
         ...retryFigures(flow),
         [
           'Dead letters',

@@ -1,5 +1,5 @@
 /** The failed attempts and the due retries of a flow, and whether they are more than a healthy consumer group has. */
-import type { Retries } from '../../primitives/backlog-causes.ts';
+import type { Cause, Retries } from '../../primitives/backlog-causes.ts';
 import type { AttemptRates, RetryQueue } from '../readings.ts';
 import { FLOW_LIMITS } from './limits.ts';
 import { type Meter, metered, mostOf, NO_METER, rateOf, sumOf } from './meter.ts';
@@ -58,9 +58,12 @@ export function retriesOf(parts: readonly AtMaster[]): Retries | undefined {
 export const hasRetryTrouble = ({ failedShare, oldestAgeMs }: Retries): boolean =>
   (failedShare ?? 0) >= FLOW_LIMITS.retries.failedShare || (oldestAgeMs ?? 0) >= FLOW_LIMITS.retries.unreadMs;
 
+/** A backlog also shrinks while every message fails, so `catchingUp` would tell the owner to wait in vain. */
+const REPLACED_CAUSES: readonly Cause[] = ['none', 'catchingUp', 'slow'];
+
 /** Makes the retries the flow's cause, unless its queues show a more specific one. */
 export function withRetries(figures: Figures, retries: Retries | undefined): Figures {
-  const isExplained = figures.cause !== 'none' && figures.cause !== 'slow';
+  const isExplained = !REPLACED_CAUSES.includes(figures.cause);
   if (isExplained || retries === undefined || !hasRetryTrouble(retries)) return figures;
-  return { ...figures, cause: 'slow', isRetrying: true };
+  return { ...figures, cause: 'slow', isRetrying: true, timeToZeroMs: null };
 }

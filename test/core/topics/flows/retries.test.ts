@@ -49,6 +49,17 @@ test('retries that stay unread are a cause, although nothing fails any more', ()
   );
 });
 
+test('a backlog that shrinks because its messages fail is not shown as catching up', () => {
+  const traffic = new Traffic().set({ reads: 0 }).run(120).set({ reads: 4 });
+  assert.equal(traffic.run(30).flow.cause, 'catchingUp');
+  traffic.attempts = { perSecond: 8, failedPerSecond: 8 };
+  const { causeText, timeToZeroMs } = traffic.run(10).flow;
+  assert.deepEqual(
+    [causeText, timeToZeroMs],
+    ['retrying failed messages (100 % of attempts fail, 8/s)', null],
+  );
+});
+
 test("a stuck reader stays the cause, with the handler's failures as evidence", () => {
   const traffic = new Traffic().set({ reads: 0 });
   traffic.attempts = { perSecond: 2, failedPerSecond: 2 };
