@@ -38,8 +38,8 @@ function WorstFlow({
       <CauseState {...worst} />
       {cause !== 'none' && (
         <span class="muted small block">
-          <a href={flowLink(worst)}>{worst.consumerGroup}</a> {worst.isRetrying ? 'retries' : behind} in{' '}
-          {worst.topic}
+          <a href={flowLink(worst)}>{worst.consumerGroup}</a>{' '}
+          {worst.isRetrying && worst.backlog === 0 ? 'retries' : behind} in {worst.topic}
         </span>
       )}
     </>
