@@ -47,7 +47,7 @@ function retryFigures({ retries }: FlowDetailAnswer): Figure[] {
     failedShare ? failedShareText(failedShare) : undefined,
   ];
   if (due === null) return [failed];
-  const age = oldestAgeMs ? `the oldest for ${spanText(oldestAgeMs)}` : undefined;
+  const age = oldestAgeMs ? `for up to ${spanText(oldestAgeMs)}` : undefined;
   return [failed, ['Retries due', numberText(due), age]];
 }
 
