@@ -35,13 +35,21 @@ const directory = mkdtempSync(join(tmpdir(), 'pollux-client-'));
 const plain = join(directory, 'plain');
 let tarball: string;
 let ground: Ground;
+let preparation: Promise<void>;
 
-before(async () => {
+async function prepare(): Promise<void> {
   ground = await prepareGround({ layout: [{ group: GROUP, sites: ['idc-a', 'idc-b'] }] });
   tarball = await packClient(directory);
   await createProject(plain, [tarball]);
+}
+
+before(() => {
+  preparation = prepare();
+  return preparation;
 });
 after(async () => {
+  // If a pattern selects no test, Node 24 does not wait for `before`. The nodes would then keep this process alive.
+  await Promise.allSettled([preparation]);
   await ground.close();
   rmSync(directory, { recursive: true, force: true });
 });
