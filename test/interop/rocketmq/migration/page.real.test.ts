@@ -13,6 +13,7 @@ import { eventually, lookEvery } from '../../../support/eventually.ts';
 import { longFile } from '../../../support/long.ts';
 import { createSites, type Sites } from '../../../support/sites.ts';
 import { copyCheckout, run } from '../../../support/tarball.ts';
+import { PATIENT_CONSENSUS } from '../../../support/tier.ts';
 import { ENVIRONMENT } from '../../environment.ts';
 import { fetchedJars, NEEDS_JAVA } from '../../java-suite.ts';
 import { progress } from '../../progress.ts';
@@ -99,7 +100,9 @@ async function startNodes(
   for (const [name, address] of Object.entries(NODES)) {
     const file = join(folder, 'pollux-tier', name, 'site.yaml');
     const written = readFileSync(file, 'utf8').replaceAll('/var/lib/pollux', join(folder, `${name}-data`));
-    writeFileSync(file, stringify({ ...parse(written), ...parse(pageSettings) }));
+    // Here the nodes share their cores with all brokers and clients.
+    const settings = { ...parse(written), ...parse(pageSettings), consensus: PATIENT_CONSENSUS };
+    writeFileSync(file, stringify(settings));
     const log = openSync(join(folder, `${name}.log`), 'a');
     const host = await hostAt(sites, address);
     nodes.push(
