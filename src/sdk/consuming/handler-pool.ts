@@ -142,8 +142,11 @@ export class HandlerPool {
   reserve(queue: PooledQueue, { wanted, usableAtOnce, bytesEach, mostBytes }: Wish): Room | null {
     const [first = queue] = this.#awaitingRoom;
     const freeBytes = this.#maxBytes - this.#bytes;
-    const count = Math.min(this.#countFor(wanted, usableAtOnce), Math.ceil(freeBytes / bytesEach));
-    if (first !== queue || count <= 0) {
+    const affordable = Math.ceil(freeBytes / bytesEach);
+    const count = Math.min(this.#countFor(wanted, usableAtOnce), affordable);
+    // Fetches in flight reserve more than they will need, so a batch waits for them before it settles for less memory.
+    const isCutShort = this.#reserved > 0 && affordable < Math.min(wanted, this.#batchSize);
+    if (first !== queue || count <= 0 || isCutShort) {
       this.#awaitingRoom.add(queue);
       return null;
     }

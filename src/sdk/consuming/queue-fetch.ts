@@ -19,17 +19,21 @@ type QueueLoad = {
   readonly pace: number;
   /** The messages that are fetched, and wait for a handler. */
   readonly ready: number;
-  readonly lastFetched: number;
+  readonly lastFetch: { readonly count: number; readonly hasMore: boolean };
 };
 
 /** How many entries a queue should fetch next. The result is not positive if the queue has enough. */
-export function wantedEntries({ batchSize, freeCalls, pace, ready, lastFetched }: QueueLoad): number {
+export function wantedEntries({ batchSize, freeCalls, pace, ready, lastFetch }: QueueLoad): number {
   const { fewest, growth, most } = CONSUMER_LIMITS.entriesPerTake;
   const largest = Math.max(most, batchSize);
-  const smallest = Math.max(fewest, Math.min(batchSize, CONSUMER_LIMITS.idsPerCall));
+  // Only a backlog justifies reserving the memory of a large batch.
+  const smallest = Math.max(
+    fewest,
+    lastFetch.hasMore ? batchSize : Math.min(batchSize, CONSUMER_LIMITS.idsPerCall),
+  );
   const ahead = batchSize > 1 ? inWholeBatches(Math.max(batchSize, pace), batchSize) : pace;
   const space = Math.min(freeCalls * batchSize + ahead, 2 * largest) - ready;
-  const wanted = Math.min(space, largest, Math.max(smallest, growth * lastFetched));
+  const wanted = Math.min(space, largest, Math.max(smallest, growth * lastFetch.count));
   return inWholeBatches(wanted, batchSize);
 }
 

@@ -82,7 +82,7 @@ export class QueueReader implements PooledQueue {
   #wasAbandoned = false;
   #keepsClaim = false;
   #trial: Trial | null = null;
-  #lastFetch = { count: 0, bytesEach: 1, wasNew: true };
+  #lastFetch = { count: 0, bytesEach: 1, wasNew: true, hasMore: false };
   #alarm: { readonly atMs: number; readonly cancel: () => void } | null = null;
   #cancelStageTimer: () => void = () => undefined;
 
@@ -414,7 +414,7 @@ export class QueueReader implements PooledQueue {
       freeCalls: atOnce - running.size,
       pace: pace.at(now.monotonicMs),
       ready: ready.length,
-      lastFetched: this.#lastFetch.count,
+      lastFetch: this.#lastFetch,
     });
     const due =
       this.#isOrdered && postponed.suspects.length > 0 ? 0 : postponed.countDue(now.monotonicMs, wanted);
@@ -482,6 +482,7 @@ export class QueueReader implements PooledQueue {
     this.#lastFetch = {
       count,
       wasNew,
+      hasMore: taken.state === 'more',
       bytesEach: bytes > 0 ? Math.ceil(bytes / count) : this.#lastFetch.bytesEach,
     };
     if (bytes > 0) pool.offerFetched(this);

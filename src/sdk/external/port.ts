@@ -21,6 +21,8 @@ export const EXTERNAL_LIMITS = {
   popBatch: 32,
   /** Each message that a consumer holds costs RocketMQ a request and a write in each third of `invisibleMs`. */
   poppedMessages: 2_048,
+  /** The concurrent requests about fetched messages. Those of a whole batch at once would run into their timeout. */
+  receiptRequests: 128,
   reopenPauseMs: { first: 200, longest: 5_000 },
 } as const;
 

@@ -3,6 +3,7 @@
  * unless it is acknowledged. So the source keeps extending that time for the messages that it holds.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import pLimit from 'p-limit';
 import type { MessageQueue, MessageView, SimpleConsumer } from 'rocketmq-client-nodejs';
 import { DECOMPRESSION_LIMITS } from '../../core/primitives/decompression-limits.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
@@ -40,6 +41,7 @@ class RocketmqSource implements Source {
   readonly #started: Started<SimpleConsumer>;
   readonly #held = new Set<Held>();
   readonly #requests = new Set<Promise<unknown>>();
+  readonly #limited = pLimit(EXTERNAL_LIMITS.receiptRequests);
   readonly #timer = setInterval(() => this.#extend(), invisibleMs / 10);
   /** The long poll at each broker set, by its name. */
   readonly #polls = new Map<string, Promise<void>>();
@@ -50,6 +52,8 @@ class RocketmqSource implements Source {
   readonly #arrived: Held[] = [];
   #onPollEnded = ignore;
   #isClosed = false;
+  /** When the proxy last answered a request about a message, or none was under way. */
+  #answeredMs = 0;
 
   constructor(library: RocketmqLibrary, place: Place, started: Started<SimpleConsumer>) {
     this.#library = library;
@@ -63,6 +67,8 @@ class RocketmqSource implements Source {
    * all sets do.
    */
   async fetch(count: number): Promise<Fetched[]> {
+    // Fetching must not outrun the acknowledgements, or they would come after the invisible time.
+    if (this.#requests.size > this.mostHeld) await Promise.all(this.#requests);
     const { messageQueues } = await this.#started.client['getRouteData'](this.#place.topic);
     const sets = messageQueues.filter(
       ({ queueId, permission }) => queueId === 0 && READABLE.includes(permission),
@@ -143,7 +149,8 @@ class RocketmqSource implements Source {
   }
 
   #inTurn(held: Held, request: (client: SimpleConsumer) => Promise<unknown>): Promise<unknown> {
-    const done = held.turn.then(() => request(this.#started.client));
+    if (this.#requests.size === 0) this.#answeredMs = performance.now();
+    const done = held.turn.then(() => this.#limited(() => this.#send(request)));
     // A request that fails only makes the message come again.
     const turn = done.catch(ignore).finally(() => this.#requests.delete(turn));
     held.turn = turn;
@@ -151,9 +158,23 @@ class RocketmqSource implements Source {
     return done;
   }
 
+  async #send(request: (client: SimpleConsumer) => Promise<unknown>): Promise<void> {
+    // At a silent proxy, `close` would otherwise wait for the timeout of each request in the line.
+    const silentMs = performance.now() - this.#answeredMs;
+    if (silentMs >= (this.#isClosed ? EXTERNAL_LIMITS.requestTimeoutMs : invisibleMs))
+      throw new Error('The proxy does not answer.');
+    await request(this.#started.client);
+    this.#answeredMs = performance.now();
+  }
+
   #hideFor(held: Held, durationMs: number): void {
-    held.extendedMs = performance.now();
-    this.#inTurn(held, (client) => client.changeInvisibleDuration(held.view, durationMs)).catch(ignore);
+    // No second extension joins the line while this one waits in it.
+    held.extendedMs = Number.POSITIVE_INFINITY;
+    void this.#inTurn(held, (client) => client.changeInvisibleDuration(held.view, durationMs))
+      .catch(ignore)
+      .then(() => {
+        held.extendedMs = performance.now();
+      });
   }
 
   #extend(): void {

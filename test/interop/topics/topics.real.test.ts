@@ -10,6 +10,7 @@ import type { Check } from '../governance/results.ts';
 import { fetchedJars, NEEDS_JAVA } from '../java-suite.ts';
 import { type Progress, progress } from '../progress.ts';
 import { abortsReopen } from './aborts.ts';
+import { batchesPass } from './batches.ts';
 import { inTheConsole } from './console.ts';
 import { type Ground, KINDS, type Kind, startGround } from './ground.ts';
 import { sendsFromImage } from './image.ts';
@@ -94,6 +95,7 @@ describe('one tier with every kind of broker', NEEDS_JAVA, () => {
   test('console: pauses, rewinds and dead letters', long('topics'), checksOf(inTheConsole));
   test('proxies: commands on topics that are read by POP', long('topics'), checksOf(behindProxies));
   test("tags: they pass between our clients and Java's", long('topics'), checksOf(tagsPass));
+  test('batches: backlogs, stuck handlers and poison messages', long('topics'), checksOf(batchesPass));
   test('bundles: an application in one file sends and receives', long('topics'), async () => {
     await bundlesSendAndReceive(await ground.get());
   });
