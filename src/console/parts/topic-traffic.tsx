@@ -6,8 +6,9 @@ import { completenessText } from '../../core/primitives/message-life.ts';
 import { reachText } from '../../reports/message-life.ts';
 import { applicationLink } from '../../reports/places.ts';
 import { LIVE } from '../limits.ts';
+import { zone } from '../preferences.ts';
 import { useAnswer } from '../tier/hooks.ts';
-import { bytesText, perSecondText, shareText, spanText, UNKNOWN } from '../words.ts';
+import { bytesText, perSecondText, shareText, spanText, timeText, UNKNOWN } from '../words.ts';
 import { Bar, Callout, Card, Empty, Figures, GroupLink, Loaded } from './basics.tsx';
 import { TopicDetailCards } from './details.tsx';
 import { PagedTable } from './filters.tsx';
@@ -57,7 +58,7 @@ function Reach({ of }: { readonly of: TopicRateAnswer }) {
     <Card title="How far back it reaches">
       <p>{reachText(retention)}</p>
       {completeSinceWallMs !== undefined && (
-        <p>{completenessText(topic, new Date(completeSinceWallMs).toLocaleString())}</p>
+        <p>{completenessText(topic, timeText(completeSinceWallMs, zone.value))}</p>
       )}
       <p class="muted">
         {dayBytes === 0
