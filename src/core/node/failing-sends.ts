@@ -2,6 +2,7 @@
 import { type Alert, type AlertFinding, alertId, isCritical, isNamed } from '../alerts/board.ts';
 import { isOutage } from '../alerts/outages.ts';
 import type { Context } from '../leader/context.ts';
+import { OWNER_ALERT_LIMITS } from '../primitives/applications.ts';
 import { EXTERNAL_KINDS, packageText } from '../primitives/broker-kinds.ts';
 import { commandLine } from '../primitives/command-line.ts';
 import { counted, durationText } from '../primitives/figure-text.ts';
@@ -13,7 +14,6 @@ import { type Application, applicationKey } from '../state/applications/applicat
 import { ownerOfTopic } from '../state/applications/grants.ts';
 import type { MetadataState } from '../state/state.ts';
 import { findTopicView, type TopicView } from '../state/topic-view.ts';
-import { FLOW_LIMITS } from '../topics/flows/limits.ts';
 
 const FAILING_LIMITS = {
   checkEveryMs: 2_000,
@@ -135,8 +135,8 @@ export class FailingSendAlerts {
     }
     // A producer may name any topic, so one application could otherwise crowd out the alerts of others.
     const shown = [...groupBy(findings, ({ subject }) => subject.application).values()]
-      .flatMap((ofApplication) => ofApplication.slice(0, FLOW_LIMITS.alerts.perApplication))
-      .slice(0, FLOW_LIMITS.alerts.all);
+      .flatMap((ofApplication) => ofApplication.slice(0, OWNER_ALERT_LIMITS.perApplication))
+      .slice(0, OWNER_ALERT_LIMITS.all);
     this.#context.alerts.setAll((alert) => isNamed(alert, 'sendsFail'), shown, now);
   }
 

@@ -85,3 +85,6 @@ export const WITHHELD = '/…';
 /** The URL for readers without a token. Chat services put the secret of a webhook into its path or query, which a backslash begins too. */
 export const shownWebhook = (url: string): string =>
   url.replace(/^(\w+:\/\/\\*[^/\\?#]+)(?:\/.+|[\\?#].*)$/s, `$1${WITHHELD}`);
+
+/** The most alerts to owners that one check raises. */
+export const OWNER_ALERT_LIMITS = { perApplication: 50, all: 1_000 } as const;

@@ -4,7 +4,6 @@
  */
 
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import pLimit from 'p-limit';
 import type {
   ApplicationChange,
   ApplicationRequest,
@@ -32,7 +31,7 @@ import type { ApplicationPlan, Planning, Step } from './steps.ts';
 import { type Baseline, Trial } from './trial.ts';
 import { unusedSettingWarnings } from './unused-settings.ts';
 
-const CHANGES_INSPECTED_AT_ONCE = 8;
+const STEPS_INSPECTED_AT_ONCE = 8;
 
 export type CheckedPlan = {
   readonly steps: readonly Step[];
@@ -106,12 +105,12 @@ function remainingApprovedGrants(
 }
 
 /** Adds to each step that changes a topic's queues what the connected clients and the brokers say about that. */
-function withFindings(
+async function withFindings(
   ports: HttpListenerPorts,
   { state, cluster, application, steps }: ApplicationPlan,
 ): Promise<Step[]> {
   const inspect = changeInspector(ports, cluster);
-  return pLimit(CHANGES_INSPECTED_AT_ONCE).map(steps, async (step): Promise<Step> => {
+  const inspected = async (step: Step): Promise<Step> => {
     const command = step.commands.find((one) => one.type === 'queueChange.begin');
     const topic = command === undefined ? null : findTopic(state, command.cluster, command.name);
     if (command === undefined || topic === null) return step;
@@ -120,7 +119,13 @@ function withFindings(
     const { warnings, strandsClients } = await inspect({ ...topic, retention }, command.to);
     const notes = [...step.change.notes, ...warnings.map((text) => `Warning: ${text}`)];
     return { ...step, change: { ...step.change, notes, ...(strandsClients && { strandsClients }) } };
-  });
+  };
+  const all: Step[] = [];
+  for (let first = 0; first < steps.length; first += STEPS_INSPECTED_AT_ONCE) {
+    const batch = steps.slice(first, first + STEPS_INSPECTED_AT_ONCE);
+    all.push(...(await Promise.all(batch.map(inspected))));
+  }
+  return all;
 }
 
 export async function checkedPlan(

@@ -1,3 +1,5 @@
+import { OWNER_ALERT_LIMITS } from '../../primitives/applications.ts';
+
 /** The times and sizes by which backlogs are judged. `docs/guides/backlogs.md` explains them to owners. */
 export const FLOW_LIMITS = {
   /** A topic's rate counts as over its limit above this multiple of it. */
@@ -56,7 +58,7 @@ export const FLOW_LIMITS = {
   /** Below this rate in the busiest queue, chance alone makes queues uneven. */
   imbalancePerSecond: 3,
   history: { stepMs: 10_000, points: 360, flows: 5_000, topics: 5_000 },
-  alerts: { perApplication: 50, all: 1_000 },
+  alerts: OWNER_ALERT_LIMITS,
   /** The most broker groups or members that one sentence names, and the most characters of a name or key in it. */
   named: { items: 3, characters: 100 },
 } as const;
