@@ -31,6 +31,7 @@ import { tryTable } from './table.ts';
 import { tagsPass } from './tags.ts';
 import { takesOverPlatform } from './takeover.ts';
 import { throughGateway } from './two-sets.ts';
+import { ownersMoveBack } from './way-back.ts';
 
 /** More cases at once would let the brokers' requests time out on a machine with two cores. */
 const CASES_AT_ONCE = 12;
@@ -111,6 +112,7 @@ describe('one tier with every kind of broker', NEEDS_JAVA, () => {
     test('under stock producers', checksOf(abortsReopen));
   });
 
+  test('way-back: an owner undoes a move without an operator', long('topics'), checksOf(ownersMoveBack));
   test('round-trip: a topic visits every kind', long('topics'), checksOf(roundTrip));
   test('takeover: what an existing RocketMQ platform brings', long('topics'), checksOf(takesOverPlatform));
   test('history: the SDK reads on Kafka what Java reads', checksOf(sameHistory));
