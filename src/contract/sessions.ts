@@ -72,7 +72,7 @@ const failingSendsSchema = z.strictObject({
   succeeded: countSchema,
   forMs: countSchema,
   lastMsAgo: countSchema,
-  code: wordSchema,
+  code: nameSchema,
 });
 
 const gatewayShape = {
