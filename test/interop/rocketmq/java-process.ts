@@ -15,7 +15,8 @@ const SMALL = [
   ...['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-XX:-UsePerfData', '-Xss512k'],
   // Verifying the classes of released jars only lengthens each start.
   ...['-XX:+UnlockDiagnosticVMOptions', '-XX:-BytecodeVerificationRemote'],
-  ...['-Xmx256m', '-XX:MaxDirectMemorySize=256m'],
+  // Each thread of a broker that stores messages reserves 4 MiB of direct memory, and POP consumers add dozens of threads.
+  ...['-Xmx256m', '-XX:MaxDirectMemorySize=1g'],
 ];
 /** What the scripts that come with it open for its store on a JDK of our time. */
 const OPENED = [
