@@ -5,6 +5,7 @@ import { randomFillSync } from 'node:crypto';
 import { inspect, types } from 'node:util';
 import type { StandardSchemaV1 } from '@standard-schema/spec';
 import { v7 } from 'uuid';
+import type { KafkaRecord } from '../brokers/kafka/client/records.ts';
 import { messageOf } from '../core/primitives/error-message.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
@@ -120,7 +121,11 @@ function newId(): string {
 /** The message's own id, or else a new one. Even a message that is refused gets an id. */
 export const idOf = (message: unknown): string => textOf(Object(message).id) ?? newId();
 
+/** The key of a message's field with the exact record for Kafka, which a replay gives. It is no part of the public interface. */
+export const KAFKA_RECORD = Symbol('kafkaRecord');
+
 export type CheckedMessage = {
+  readonly record?: KafkaRecord | undefined;
   readonly key: string | undefined;
   readonly body: string | Uint8Array;
   readonly delayMs: number;
@@ -168,7 +173,8 @@ export function readMessage(
   const encoded = encodeMessage(id, { body: body.value, key, properties, delayMs }, Date.now());
   if (!encoded.ok) return encoded;
   const hasLostTrace = trace === null && carrier?.['traceparent'] != null;
-  return accepted({ key, body: body.value, delayMs, encoded: encoded.value, hasLostTrace });
+  const record: KafkaRecord | undefined = Reflect.get(message, KAFKA_RECORD);
+  return accepted({ key, record, body: body.value, delayMs, encoded: encoded.value, hasLostTrace });
 }
 
 /** The message's own properties win. One with its own trace context gets only the baggage, which belongs to no trace. */

@@ -15,8 +15,8 @@ export type SdkEvent =
   | { readonly type: 'routeChanged'; readonly topic: string; readonly index: number }
   /** Nodes could not be asked, or refused; the client tries again. */
   | { readonly type: 'nodesRefused'; readonly code: string; readonly detail: string }
-  /** A problem that no return value can report. The client goes on as far as it can. */
-  | { readonly type: 'problem'; readonly code: RefusalCode; readonly detail: string }
+  /** A problem that no return value can report. The client goes on as far as it can. `messagesTrimmed` has a `topic`. */
+  | { readonly type: 'problem'; readonly code: RefusalCode; readonly detail: string; readonly topic?: string }
   /** A send is tried again under the same message id. */
   | { readonly type: 'sendRetried'; readonly id: string; readonly group: string; readonly detail: string }
   /** The queues that a consumer reads have changed. */
@@ -52,6 +52,7 @@ export type SdkEvent =
   /** An entry of the stream is no message of this SDK; it was acknowledged and passed over. */
   | {
       readonly type: 'malformedEntry';
+      readonly topic?: string;
       readonly group: string;
       readonly queue: number;
       readonly entryId: string;

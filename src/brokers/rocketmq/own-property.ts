@@ -19,3 +19,6 @@ export function ownFieldsOf(
 
 /** Marks a copy that the tier has sent again, so that a consumer does not drop it as a repeat. */
 export const RESENT_PROPERTY = 'POLLUX_RESENT';
+
+/** RocketMQ's property with all keys of a message, separated by spaces. The SDK shows it if it says more than `key`. */
+export const KEYS_PROPERTY = 'KEYS';

@@ -105,7 +105,7 @@ export class ExternalReader implements PooledQueue {
     const { tell, settings } = this.#context;
     for (let failures = 1; !this.#isStopped; failures += 1) {
       const opened = await open(this.#place, {
-        tell,
+        tell: (problem) => tell({ ...problem, topic: this.#place.topic }),
         handlersEnded: () => Promise.all(this.#running.keys()),
       });
       if (!opened.ok) tell(opened.refusal);

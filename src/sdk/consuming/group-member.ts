@@ -82,8 +82,8 @@ export class GroupMember {
   constructor(settings: MemberSettings, ports: MemberPorts) {
     const { time } = ports;
     const times = { ...CONSUMER_TIMES, ...settings.times };
-    const tell = ({ code, message }: Refusal): void =>
-      settings.onEvent({ type: 'problem', code, detail: message });
+    const tell = ({ code, message, topic }: Refusal & { readonly topic?: string }): void =>
+      settings.onEvent({ type: 'problem', code, detail: message, ...(topic !== undefined && { topic }) });
     this.#settings = settings;
     this.#ports = ports;
     this.#routeSleepers = new Map(settings.topics.map((topic) => [topic, new Sleeper(time)]));

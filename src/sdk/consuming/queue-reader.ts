@@ -513,7 +513,6 @@ export class QueueReader implements PooledQueue {
 
   #jobsOf(tenure: Tenure, { entries }: Taken, known: ReadonlyMap<string, Waiting>): readonly Job[] {
     const work = this.#work;
-    const { group, queue } = this.place;
     const touchedAtMs = this.#context.time.now().monotonicMs;
     const jobs: Job[] = [];
     work.renewSignal();
@@ -521,7 +520,7 @@ export class QueueReader implements PooledQueue {
       if (typeof message === 'string' || !isSubscribed(this.#context.settings.tags, message)) {
         tenure.skipped.push(entryId);
         if (message === 'malformed')
-          this.#context.settings.onEvent({ type: 'malformedEntry', group, queue, entryId });
+          this.#context.settings.onEvent({ type: 'malformedEntry', ...this.place, entryId });
         continue;
       }
       if (work.carried.size > 0) {

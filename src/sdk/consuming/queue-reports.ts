@@ -47,6 +47,7 @@ export class QueueReports {
     const lost = since.unhandled === 0 ? 'any messages' : `at least ${counted(since.unhandled, 'message')}`;
     tell({
       code: 'messagesTrimmed',
+      topic: this.#place.topic,
       message: `The Stream of ${nameOf(this.#place)} was deleted, with ${lost} that ${settings.consumerGroup} had not handled. Look for a FLUSHALL, FLUSHDB or DEL by another client, and for evicted_keys in the master's INFO. Reading goes on with new messages.`,
     });
   }
@@ -58,6 +59,7 @@ export class QueueReports {
     });
     this.#context.tell({
       code: 'messagesTrimmed',
+      topic: this.#place.topic,
       message: `${count === 1 ? '1 message was' : `${count} messages were`} removed from ${nameOf(this.#place)} before ${this.#context.settings.consumerGroup} had handled all. Reading goes on. \`${backlog}\` shows whether a retention limit has dropped any.`,
     });
   }

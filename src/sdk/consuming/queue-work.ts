@@ -32,7 +32,7 @@ export type MemberContext = {
   readonly meter: Meter;
   retry(): RetryPolicy;
   isClosing(): boolean;
-  tell(problem: Refusal): void;
+  tell(problem: Refusal & { readonly topic?: string }): void;
 };
 
 type Failure = { readonly reason: string; readonly kind: FailureKind };

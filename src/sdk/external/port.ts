@@ -34,11 +34,14 @@ export function isOpenFor({ external }: RouteAnswer, group: string, consumerGrou
   return !closed?.groups.includes(group) || closed.exceptFor.includes(consumerGroup);
 }
 
-export type Outgoing = Pick<ReceivedMessage, 'id' | 'key' | 'body' | 'properties'> & {
+export type Outgoing = Pick<ReceivedMessage, 'id' | 'key' | 'body' | 'properties' | 'record'> & {
   readonly delayMs: number;
 };
 
-export function outgoingOf(id: string, { key, delayMs, encoded: { fields } }: CheckedMessage): Outgoing {
+export function outgoingOf(
+  id: string,
+  { key, delayMs, record, encoded: { fields } }: CheckedMessage,
+): Outgoing {
   const fieldOf = (name: string) => fields.find((_, at) => at % 2 === 1 && fields[at - 1] === name);
   const body = fieldOf('body') ?? '';
   const properties = fieldOf('properties');
@@ -48,6 +51,7 @@ export function outgoingOf(id: string, { key, delayMs, encoded: { fields } }: Ch
     delayMs,
     body: typeof body === 'string' ? Buffer.from(body) : body,
     properties: (properties !== undefined && decodeProperties(Buffer.from(properties))) || {},
+    ...(record !== undefined && { record }),
   };
 }
 

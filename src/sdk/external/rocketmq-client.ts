@@ -1,7 +1,12 @@
 /** Loads RocketMQ's client for its gRPC proxy, which is an optional peer, starts and stops it, and converts messages. */
 import { createHash } from 'node:crypto';
 import type { MessageOptions, MessageView, Producer, SimpleConsumer } from 'rocketmq-client-nodejs';
-import { OWN_PROPERTY, ownFieldsOf, RESENT_PROPERTY } from '../../brokers/rocketmq/own-property.ts';
+import {
+  KEYS_PROPERTY,
+  OWN_PROPERTY,
+  ownFieldsOf,
+  RESENT_PROPERTY,
+} from '../../brokers/rocketmq/own-property.ts';
 import { CLIENT_PACKAGES } from '../../core/primitives/broker-kinds.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { isTag, TAG_PROPERTY, tagOf } from '../../core/primitives/tags.ts';
@@ -130,10 +135,11 @@ export function rocketmqMessageOf(
     ...Object.fromEntries(more),
   };
   const tag = tagOf({ properties });
+  const keys = properties[KEYS_PROPERTY] ?? key;
   return {
     topic,
     body: body.length === 0 ? Buffer.from(' ') : body,
-    keys: key !== null && isPlainValue(key) && key.length <= KEY_CHARACTERS ? [key] : [],
+    keys: keys !== null && isPlainValue(keys) && keys.length <= KEY_CHARACTERS ? [keys] : [],
     ...(isTag(tag) && { tag }),
     properties: new Map([...plain, [OWN_PROPERTY, JSON.stringify(own)]]),
     ...(delayMs > 0 && { delay: delayMs }),
@@ -158,11 +164,17 @@ export function messageOf({
   );
   // Brokers add properties of their own, so a message of the SDK keeps only those that it can have sent.
   const plain = [...properties].filter(([name]) => id === undefined || isPlainName(name));
+  const stockKey = messageGroup || keys[0] || null;
+  const hasMoreKeys = id === undefined && keys.some((one) => one !== '' && one !== stockKey);
   return {
     id: id ?? messageId,
-    key: id === undefined ? messageGroup || keys[0] || null : key,
+    key: id === undefined ? stockKey : key,
     body: isEmpty === undefined ? body : Buffer.alloc(0),
-    properties: { ...Object.fromEntries([...plain, ...more]), ...(tag && { [TAG_PROPERTY]: tag }) },
+    properties: {
+      ...Object.fromEntries([...plain, ...more]),
+      ...(tag && { [TAG_PROPERTY]: tag }),
+      ...(hasMoreKeys && { [KEYS_PROPERTY]: keys.join(' ') }),
+    },
     bornWallMs: bornTimestamp?.getTime() ?? 0,
     ...(properties.has(RESENT_PROPERTY) && { isResent: true }),
   };

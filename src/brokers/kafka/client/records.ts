@@ -55,11 +55,17 @@ export function recordOf(message: {
   readonly key: string | null;
   readonly body: Buffer;
   readonly properties: Readonly<Record<string, string>>;
+  /** Replaces the key, the body and the properties. */
+  readonly record?: KafkaRecord;
 }): KafkaRecord {
   const { id, key, body, properties } = message;
+  const record = message.record ?? {
+    key: key === null ? null : Buffer.from(key),
+    value: body,
+    headers: textHeaders(properties),
+  };
   // The id is the last header, so that a user's property named `pollux-id` is not mistaken for it.
-  const headers = [...textHeaders(properties), ...textHeaders({ [ID_HEADER]: id })];
-  return { key: key === null ? null : Buffer.from(key), value: body, headers };
+  return { ...record, headers: [...record.headers, ...textHeaders({ [ID_HEADER]: id })] };
 }
 
 /** The size of a record without its framing. */
