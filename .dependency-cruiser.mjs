@@ -99,6 +99,15 @@ const mayImport = {
     ...npm('fastify', 'p-limit', 'prom-client', 'uuid', 'zod'),
     node,
   ],
+  'src/archive': [
+    ...core('primitives'),
+    '^src/core/(state/applications/bounds|topics/flows/losses)',
+    '^src/(sdk|contract)/',
+    '^src/brokers/(kafka/client/records|rocketmq/own-property)',
+    '^src/platform/disk-log/durable-names',
+    ...npm('@duckdb', '@aws-sdk', 'p-limit', 'zod'),
+    node,
+  ],
   'src/yaml': [...core('primitives'), ...npm('yaml', 'zod')],
   'src/backup': [
     ...core('primitives', 'state', 'node'),
@@ -173,6 +182,7 @@ const mayImport = {
     ...core('primitives', 'access', 'alerts', 'streams', 'broker-config'),
     '^src/contract/',
     '^src/sdk/(admin-client|request-lines)',
+    '^src/archive/',
     '^src/redis/template-lines',
     '^src/backup/',
     '^src/yaml/',

@@ -13,7 +13,7 @@ usage: deploy/test.sh [--all] [--long [PART...]]
                      says what only --all runs, and names the tests that this machine cannot run.
   --all              What continuous integration runs, up to 60 minutes, as root on Debian 12: each promise of the README with
                      real processes, and with third-party clients and brokers. Installs chromium, strace, tcpdump, systemd,
-                     libfaketime, python3-redis, a JDK and Maven. Fetches Prometheus, Alertmanager, HAProxy, Helm and Valkey 8
+                     libfaketime, python3-redis, a JDK and Maven. Fetches Prometheus, Alertmanager, HAProxy, Helm, SeaweedFS and Valkey 8
                      into a temporary folder, unless they are on the PATH and VALKEY_SERVER names a server.
   --long [PART...]   What --all leaves out: the named parts, or all of them. Most take less than 45 minutes.
                      Run all parts before a release, and a part after a change to what it covers:
@@ -39,7 +39,7 @@ usage: deploy/test.sh [--all] [--long [PART...]]
                      twenty minutes of traffic that must raise no alert.
                      After a change to src/worker, src/brokers, src/core/topics, src/core/applications or deploy/observe.
     topics           The SDK and the gateway on real Redis, RocketMQ and Kafka, and topics that move between them.
-                     After a change to src/sdk, src/gateway, src/brokers or src/worker/changes.
+                     Also the archive under faults. After a change to src/sdk, src/gateway, src/archive, src/brokers or src/worker/changes.
     soak             An hour of random faults and operators' actions under stock clients: alerts, loss, and the nodes' memory.
                      Also grey faults of Redis groups, and ten minutes of heavy load that must page nobody.
                      After a change to alerts, failover or drills.
@@ -298,6 +298,11 @@ need_tools_of_longer_runs() {
     command -v micromamba >/dev/null || fail "the tests of the chart and of a release need helm on the PATH, or micromamba to fetch it"
     step 'fetch Helm' micromamba create -qy -p "$scratch/helm" -c conda-forge kubernetes-helm
     PATH=$PATH:$scratch/helm/bin
+  fi
+  if ! command -v weed >/dev/null && { $all || has topics "${named[@]}"; }; then
+    command -v micromamba >/dev/null || fail "the archive's tests need SeaweedFS's weed on the PATH, or micromamba to fetch it"
+    step 'fetch SeaweedFS' micromamba create -qy -p "$scratch/seaweedfs" -c conda-forge seaweedfs=4.18
+    PATH=$PATH:$scratch/seaweedfs/bin
   fi
   if ! command -v haproxy >/dev/null; then
     # Only its libraries are installed, because the package itself would start a server on this machine.

@@ -291,6 +291,11 @@ const SECTIONS: Readonly<Record<string, readonly Entry[]>> = {
       load: async () => (await import('./commands/message.ts')).message,
     },
     {
+      name: 'archive',
+      description: 'keep the messages of topics in a folder or an S3 bucket, and replay them',
+      load: async () => (await import('./commands/archive.ts')).archive,
+    },
+    {
       name: 'external-cluster',
       description:
         'declare Kafka clusters and RocketMQ proxies, so that they can hold topics that the SDK uses',

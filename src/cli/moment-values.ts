@@ -67,3 +67,10 @@ export function readMoment(
     );
   }
 }
+
+/** Resolves a moment by this machine's clock. */
+export function wallMsOfMoment(moment: Moment | undefined): number | undefined {
+  if (moment === undefined) return undefined;
+  if (typeof moment === 'string') return moment === 'now' ? Date.now() : 0;
+  return Math.max(0, 'agoMs' in moment ? Date.now() - moment.agoMs : moment.wallMs);
+}

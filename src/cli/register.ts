@@ -17,6 +17,9 @@ export type Invocation = {
   readonly isClusterNamed?: boolean;
   readonly environment: CliIo['env'];
   readonly recoverNode?: CliIo['recoverNode'];
+  readonly stopSignal?: CliIo['stopSignal'];
+  /** For commands that connect with the SDK. */
+  readonly caFile?: string | undefined;
   readonly paint: Paint;
   readonly progress: Progress;
   /** Prints a line before the command ends, and returns false once nobody reads the output. Null under `--json`. */

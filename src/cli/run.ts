@@ -151,6 +151,8 @@ const registerOn =
         isClusterNamed: program.getOptionValueSource('cluster') === 'cli',
         environment: io.env,
         recoverNode: io.recoverNode,
+        stopSignal: io.stopSignal,
+        caFile: options.caFile ?? io.env['POLLUX_CA_FILE'],
         paint: paintFor(io.isTTY && options.json !== true && (io.env['NO_COLOR'] ?? '') === ''),
         progress,
         printLine:

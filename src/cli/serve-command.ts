@@ -28,6 +28,9 @@ export const serveCommand = () =>
       ).hideHelp(),
     );
 
+export const BROKERS_FILE_HELP =
+  "a JSON file with the SDK's options for connecting to the brokers: password, tls, kafka and rocketmq";
+
 type GlobalOptions = ConnectionOptions & { readonly cluster: string };
 
 export const gatewayCommand = () =>
@@ -47,10 +50,7 @@ export const gatewayCommand = () =>
       'serve TLS with the certificate in this file; the gateway reloads the file when it is renewed',
     )
     .option('--key-file <file>', 'the file with the private key for --certificate-file')
-    .option(
-      '--brokers-file <file>',
-      "a JSON file with the SDK's options for connecting to the brokers: password, tls, kafka and rocketmq",
-    );
+    .option('--brokers-file <file>', BROKERS_FILE_HELP);
 
 export const devCommand = () =>
   new Command('dev')

@@ -17,7 +17,7 @@ export type CliIo = {
   /** Whether output goes to a terminal. Only a terminal gets colours and progress lines that are rewritten. */
   readonly isTTY: boolean;
   /** Reads a line that the user types, or '' at the end of input. Absent unless input and output are a terminal. */
-  readonly readLine?: () => Promise<string>;
+  readonly readLine?: (stop?: AbortSignal) => Promise<string>;
   readonly isOutputClosed?: () => boolean;
   readonly fetch: typeof fetch;
   /** The version of this program. */
@@ -25,6 +25,8 @@ export type CliIo = {
   readonly recoverNode?: RecoverNode;
   /** Calls `lastWords` when the process is told to end, as by Ctrl-C, and ends it afterwards. */
   readonly onInterrupt?: (lastWords: () => void) => void;
+  /** From this call on, the first request to end the process only aborts the returned signal. */
+  readonly stopSignal?: () => AbortSignal;
 };
 
 /**
@@ -37,7 +39,7 @@ const FILE_INTERVAL_MS = 10_000;
 
 export type Progress = {
   /** Awaits `work`. After a second, prints `what` with the elapsed time until the work ends. */
-  during<Value>(what: string, work: Promise<Value>): Promise<Value>;
+  during<Value>(what: string | (() => string), work: Promise<Value>): Promise<Value>;
   /** Prints a line that later progress does not overwrite. */
   note(line: string): void;
 };
@@ -56,8 +58,9 @@ export function progressOn(io: Pick<CliIo, 'stderr' | 'isTTY'>): Progress {
       let timer: NodeJS.Timeout | null = null;
       const say = (intervalMs: number): void => {
         waitedMs += intervalMs;
+        const text = typeof what === 'string' ? what : what();
         io.stderr.write(
-          `${clear}${forScreen(oneLine(what))}, ${waitedMs / 1_000} s ...${io.isTTY ? '' : '\n'}`,
+          `${clear}${forScreen(oneLine(text))}, ${waitedMs / 1_000} s ...${io.isTTY ? '' : '\n'}`,
         );
         const next = io.isTTY ? TERMINAL_INTERVAL_MS : FILE_INTERVAL_MS;
         timer = setTimeout(() => say(next), next);
@@ -73,15 +76,21 @@ export function progressOn(io: Pick<CliIo, 'stderr' | 'isTTY'>): Progress {
   };
 }
 
-/** Asks a question on standard error, and returns whether the user has answered yes. */
-export type Confirm = (question: string) => Promise<boolean>;
+const BAR_CHARACTERS = 24;
+
+/** Draws the finished part of some work, from 0 to 1. */
+export const progressBar = (part: number): string =>
+  `[${'#'.repeat(Math.floor(part * BAR_CHARACTERS)).padEnd(BAR_CHARACTERS, '-')}] ${Math.floor(100 * part)}%`;
+
+/** Asks a question on standard error, and returns whether the user has answered yes before `stop` was aborted. */
+export type Confirm = (question: string, stop?: AbortSignal) => Promise<boolean>;
 
 /** Null if nobody is there to answer. Some CI systems give their jobs a terminal, and set the variable `CI`. */
 export function confirmOn({ readLine, stderr, env }: CliIo): Confirm | null {
   if (readLine === undefined || (env['CI'] ?? '') !== '') return null;
-  return async (question) => {
+  return async (question, stop) => {
     stderr.write(`${forScreen(oneLine(question))} [y/N] `);
-    return /^y(es)?$/i.test((await readLine()).trim());
+    return /^y(es)?$/i.test((await readLine(stop)).trim());
   };
 }
 

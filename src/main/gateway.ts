@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { isDeepStrictEqual } from 'node:util';
 import { type Logger, pino } from 'pino';
-import { z } from 'zod';
+import { checked, readBrokersFile } from '../cli/brokers-file.ts';
 import { nodesOfEnvironment } from '../cli/connection.ts';
 import { EXIT } from '../cli/outcome.ts';
 import { addressSchema, nameSchema } from '../contract/scalars.ts';
@@ -35,46 +35,19 @@ type Options = {
   readonly brokersFile?: string;
 };
 
-const passed = z.record(z.string(), z.unknown()).exactOptional();
-const brokersSchema = z.strictObject({
-  password: z.string().exactOptional(),
-  tls: passed,
-  kafka: passed,
-  rocketmq: passed,
-});
-
 /** Each kind of failure of the SDK is logged at most once in this time. */
 const QUIET_MS = 10_000;
 
 const textOf = (file: string): string => decodeText(readFileSync(file));
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
-function checked<Value>(what: string, schema: z.ZodType<Value>, input: unknown): Value {
-  const parsed = schema.safeParse(input);
-  if (parsed.success) return parsed.data;
-  const [issue] = parsed.error.issues;
-  throw new Error([what, issue?.path.join('.'), issue?.message].filter(Boolean).join(': '));
-}
-
-function brokersOf(file: string): z.output<typeof brokersSchema> {
-  const text = textOf(file);
-  let json: unknown;
-  try {
-    json = JSON.parse(text);
-  } catch {
-    // The parser's own message would quote the password.
-    throw new Error(`${file} is not JSON`);
-  }
-  return checked(file, brokersSchema, json);
-}
-
 /** Throws for a file that is wrong at the start. One that goes wrong later, as while it is written, leaves the last logins in use. */
 function loginsOf(file: string, log: Logger): () => BrokerLogins {
-  let logins = brokersOf(file);
+  let logins = readBrokersFile(file);
   let problem: string | null = null;
   return () => {
     try {
-      const read = brokersOf(file);
+      const read = readBrokersFile(file);
       if (!isDeepStrictEqual(read, logins))
         log.info(
           { file },

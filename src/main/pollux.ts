@@ -61,8 +61,14 @@ function onInterrupt(lastWords: () => void): void {
     });
 }
 
-async function readLine(): Promise<string> {
-  const lines = createInterface({ input: process.stdin });
+function stopSignal(): AbortSignal {
+  const stop = new AbortController();
+  for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stop.abort());
+  return stop.signal;
+}
+
+async function readLine(signal?: AbortSignal): Promise<string> {
+  const lines = createInterface({ input: process.stdin, signal });
   const { value = '', done } = await lines[Symbol.asyncIterator]().next();
   lines.close();
   // Ctrl-D echoes no line break.
@@ -82,6 +88,7 @@ process.exitCode = await runCli(
     fetch: fetchThrough(resolver),
     version: polluxVersion(),
     onInterrupt,
+    stopSignal,
     recoverNode: async (order) => (await import('./recover.ts')).recoverNode(order),
   },
   [dev, serve, gateway],

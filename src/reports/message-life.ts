@@ -15,7 +15,7 @@ export const DELIVERY_WORDS: Readonly<Record<Delivery['state'], string>> = {
 };
 
 export const NOT_FOUND_TEXT =
-  'No such message was found. It may never have been written, or be outside the range. Retention or a change of queues may have removed it, or a failover may have cut it off before any acknowledgement.';
+  'No such message was found. It may never have been written, or be outside the range. Retention or a change of queues may have removed it, or a failover may have cut it off before any acknowledgement. An archive keeps messages for longer than the brokers: see docs/guides/archive.md.';
 
 export const NO_DELAYED_TEXT = 'No such delayed message is waiting. One that was due has joined its queue.';
 

@@ -1,5 +1,6 @@
 /** Every benchmark by the name it is asked for. README.md of this folder has a row for each, which a test compares. */
 
+import { archive } from './archive.ts';
 import type { Benchmark } from './benchmark.ts';
 import { delayProxy } from './delay-proxy.ts';
 import { election } from './election.ts';
@@ -49,4 +50,5 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   nearness,
   governance,
   protection,
+  archive,
 };

@@ -276,7 +276,7 @@ function describeRounds(rounds: readonly Registered[]) {
   };
 }
 
-const megabytes = (pids: readonly number[]): number => sum(pids.map(residentBytes)) / MEGABYTE;
+const megabytes = (pids: readonly number[]): number => sum(pids.map((pid) => residentBytes(pid))) / MEGABYTE;
 
 const roundsOf = ({ rounds }: System, step: StepName): readonly Registered[] =>
   rounds.filter((round) => round.step === step);

@@ -34,7 +34,7 @@ const SHOWN_CHARACTERS = 2_000;
 /** A broker spends most of its start on a certificate for TLS, which the page does not use. */
 const JAVA_TOOL_OPTIONS = '-Dtls.server.mode=disabled -XX:+UseSerialGC';
 
-const noSites = await whyNoSites();
+export const noSites = await whyNoSites();
 
 /** Installs pollux into the empty folder in which the page will run. */
 type Install = (folder: string, page: string) => void | Promise<void>;
@@ -72,7 +72,7 @@ const logsIn = (folder: string): string =>
     .map((name) => `--- ${name}\n${readFileSync(join(folder, name), 'utf8').slice(-SHOWN_CHARACTERS)}`)
     .join('\n');
 
-async function follow(
+export async function follow(
   t: TestContext,
   page: string,
   install: Install,

@@ -29,6 +29,7 @@ const NOT_ABOUT_SERVERS = real(
   'alert-rules',
   'any-text',
   'applications',
+  'archive',
   'chart',
   'console',
   'console-actions',

@@ -1,6 +1,6 @@
 /** `pollux message`: finds messages and tells their lives, sends one again, and cancels a delayed one. */
 
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import type { AnswerOf, BodyInputOf } from '../../contract/endpoints.ts';
 import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
@@ -20,10 +20,11 @@ import {
   storedText,
 } from '../../reports/message-life.ts';
 import { bodySection } from '../message-body.ts';
-import { type Moment, readMoment } from '../moment-values.ts';
+import { readMoment, wallMsOfMoment } from '../moment-values.ts';
 import { readCount } from '../option-values.ts';
 import { done, EXIT, type Outcome } from '../outcome.ts';
-import { type Invocation, type Subcommand, subcommands } from '../register.ts';
+import { type Invocation, type OptionsOf, type Subcommand, subcommands } from '../register.ts';
+import { BODIES_HINT, LIMIT_NOTE, TOLD_IN_FULL } from '../search-words.ts';
 import { facts, lineList, oneLine, type Paint, section, table } from '../terminal.ts';
 import { timeText } from '../words.ts';
 import { doneAsFarAsRead } from './backlog.ts';
@@ -114,9 +115,6 @@ function lifeText(paint: Paint, life: MessageLife): string {
   ].join('');
 }
 
-/** Up to this many messages are told in full. */
-const TOLD_IN_FULL = 3;
-
 function listText(paint: Paint, messages: readonly MessageLife[]): string {
   const rows = messages.map((life) => [
     at(timeOf(life)).trim() || '-',
@@ -139,71 +137,73 @@ const notFound = ({ notes, problems }: Found, absence = NOT_FOUND_TEXT): Outcome
   ]),
 });
 
-function wallMsOf(moment: Moment | undefined): number | undefined {
-  if (moment === undefined) return undefined;
-  if (typeof moment === 'string') return moment === 'now' ? Date.now() : 0;
-  return Math.max(0, 'agoMs' in moment ? Date.now() - moment.agoMs : moment.wallMs);
+const findCommand = () =>
+  new Command('find')
+    .description(
+      'find messages by id, key, trace id, time or text in the body, and show whether they were consumed',
+    )
+    .argument(
+      '[text]',
+      'a message id, a key or a trace id; if you omit it, all messages in the time range match',
+    )
+    .option(
+      '--in-bodies',
+      "also look for the text in the messages' bodies; this reads every message in the time range",
+    )
+    .option(
+      '--delayed',
+      'search only the delayed messages that are waiting on Redis Streams; --from and --until then refer to their due times',
+    )
+    .addOption(
+      new Option(
+        '--archive <location>',
+        'search this archive instead of the brokers: a folder, or a URL such as s3://bucket/prefix',
+      ).conflicts('delayed'),
+    )
+    .option('--topic <name>', 'search only this topic, which is quicker')
+    .option(
+      '--from <time>',
+      "the start of the time range to search, such as '2h ago', 14:30 or earliest (default: an hour before its end, or earliest in an archive; a search by id needs no range)",
+      (text) => readMoment(text),
+    )
+    .option('--until <time>', 'the end of the time range to search (default: now)', (text) =>
+      readMoment(text),
+    )
+    .option('--limit <count>', 'stop after this many messages', readCount(1), 20);
+
+async function findAtBrokers(
+  invocation: Invocation,
+  text: string | undefined,
+  { inBodies, delayed, topic, from, until, limit }: OptionsOf<typeof findCommand>,
+): Promise<Outcome> {
+  const body = {
+    text,
+    delayed,
+    inBodies,
+    topic,
+    fromWallMs: wallMsOfMoment(from),
+    untilWallMs: wallMsOfMoment(until),
+  };
+  const found = await searchAll(invocation, body, limit);
+  const { messages, isComplete } = found;
+  const notes = found.notes.map((note) => (note === BODIES_NOT_SEARCHED ? BODIES_HINT : note));
+  if (messages.length === 0) return notFound({ ...found, notes }, delayed ? NO_DELAYED_TEXT : NOT_FOUND_TEXT);
+  const { paint } = invocation;
+  const told =
+    messages.length > TOLD_IN_FULL
+      ? listText(paint, messages)
+      : messages.map((life) => lifeText(paint, life)).join('\n');
+  const remarks = [...notes, ...(isComplete ? [] : [LIMIT_NOTE])];
+  return doneAsFarAsRead(found, [told.trimEnd(), ...remarks.map(oneLine)].join('\n'));
 }
 
 const find: Subcommand = (register) =>
-  register(
-    new Command('find')
-      .description(
-        'find messages by id, key, trace id, time or text in the body, and show whether they were consumed',
-      )
-      .argument(
-        '[text]',
-        'a message id, a key or a trace id; if you omit it, all messages in the time range match',
-      )
-      .option(
-        '--in-bodies',
-        "also look for the text in the messages' bodies; this reads every message in the time range",
-      )
-      .option(
-        '--delayed',
-        'search only the delayed messages that are waiting on Redis Streams; --from and --until then refer to their due times',
-      )
-      .option('--topic <name>', 'search only this topic, which is quicker')
-      .option(
-        '--from <time>',
-        "the start of the time range to search, such as '2h ago', 14:30 or earliest (default: an hour before its end; a search by id needs no range)",
-        (text) => readMoment(text),
-      )
-      .option('--until <time>', 'the end of the time range to search (default: now)', (text) =>
-        readMoment(text),
-      )
-      .option('--limit <count>', 'stop after this many messages', readCount(1), 20),
-    async (
-      invocation,
-      { positionals: [text], options: { inBodies, delayed, topic, from, until, limit } },
-    ) => {
-      const body = {
-        text: text?.trim(),
-        delayed,
-        inBodies,
-        topic,
-        fromWallMs: wallMsOf(from),
-        untilWallMs: wallMsOf(until),
-      };
-      const found = await searchAll(invocation, body, limit);
-      const { messages, isComplete } = found;
-      const notes = found.notes.map((note) =>
-        note === BODIES_NOT_SEARCHED ? `${note} Add --in-bodies to search them.` : note,
-      );
-      if (messages.length === 0)
-        return notFound({ ...found, notes }, delayed ? NO_DELAYED_TEXT : NOT_FOUND_TEXT);
-      const { paint } = invocation;
-      const told =
-        messages.length > TOLD_IN_FULL
-          ? listText(paint, messages)
-          : messages.map((life) => lifeText(paint, life)).join('\n');
-      const remarks = [
-        ...notes,
-        ...(isComplete ? [] : ['The search has stopped at --limit; there may be more.']),
-      ];
-      return doneAsFarAsRead(found, [told.trimEnd(), ...remarks.map(oneLine)].join('\n'));
-    },
-  );
+  register(findCommand(), async (invocation, { positionals: [text], options }) => {
+    const { archive } = options;
+    if (archive === undefined) return findAtBrokers(invocation, text?.trim(), options);
+    const { findInArchive } = await import('../archive/find.ts');
+    return findInArchive(invocation, text?.trim(), { ...options, archive });
+  });
 
 const resend: Subcommand = (register) =>
   register(
@@ -220,7 +220,7 @@ const resend: Subcommand = (register) =>
     async (invocation, { positionals: [id], options: { topic, to, from } }) => {
       const found = await searchAll(
         invocation,
-        { text: id, topic, fromWallMs: wallMsOf(from) },
+        { text: id, topic, fromWallMs: wallMsOfMoment(from) },
         SEARCH_LIMITS.messagesPerAnswer,
       );
       const copies = found.messages.filter((life) => life.id === id);

@@ -10,6 +10,7 @@ import type { Check } from '../governance/results.ts';
 import { fetchedJars, NEEDS_JAVA } from '../java-suite.ts';
 import { type Progress, progress } from '../progress.ts';
 import { abortsReopen } from './aborts.ts';
+import { archivesAndReplays } from './archive.ts';
 import { batchesPass } from './batches.ts';
 import { inTheConsole } from './console.ts';
 import { type Ground, KINDS, type Kind, startGround } from './ground.ts';
@@ -105,6 +106,10 @@ describe('one tier with every kind of broker', NEEDS_JAVA, () => {
   });
   test('image: a gateway from the container image sends and receives', long('topics'), async (t) => {
     await sendsFromImage(t, await ground.get());
+  });
+
+  test('archive: messages of each kind are archived, found and replayed', async (t) => {
+    await archivesAndReplays(t, await ground.get());
   });
 
   describe('abort: moves that turn back', { concurrency: true }, () => {
