@@ -70,8 +70,9 @@ export function gapsOf(view: TierView, topic: string, confirmedWallMs: number): 
     if (!LOSS_ALERTS.some((loss) => loss === name)) return false;
     if (subject?.cluster !== cluster || subject.topic !== topic) return false;
     if (subject.consumerGroup !== undefined) return subject.consumerGroup === consumerGroup;
-    // On Streams the alert does not say which group has lost messages. An archive that kept up has not.
-    return sinceWallMs - confirmedWallMs > ARCHIVE_LIMITS.lossReportMs;
+    // On Streams the alert does not say which group has lost messages. A deletion can hit any group, but retention
+    // hits only one that is behind. The SDK also counts what retention has dropped.
+    return name === 'messagesVanished' || sinceWallMs - confirmedWallMs > ARCHIVE_LIMITS.lossReportMs;
   });
   const skips = view.changes.filter(
     ({ kind, detail }) =>
