@@ -82,7 +82,7 @@ test('help lists the nouns, and no former spelling', async () => {
   const { stdout } = await runLine(['--help']);
   assert.equal(
     [...stdout.matchAll(/^ {2}([a-z][a-z-]*)/gm)].map(([, name]) => name).join(' '),
-    'status alerts doctor history what-if group server broker-set idc drill automation topic consumer-group apply application flows message external-cluster lane service silence inspect init secure member tier completion',
+    'status alerts doctor history what-if group server broker-set idc drill automation topic consumer-group apply application flows message archive external-cluster lane service silence inspect init secure member tier completion',
   );
 });
 
