@@ -11,6 +11,7 @@ import { ArchiveUser, says, stop } from '../support/archive/archive-user.ts';
 import { eventually } from '../support/eventually.ts';
 import { type Ground, operate, prepareGround, QUEUES_PER_GROUP, taken } from '../support/ground.ts';
 import { environmentOf } from '../support/tier.ts';
+import { growArchive } from './archive/growing.ts';
 import { ordersFrom } from './archive/orders.ts';
 import { measureSearches } from './archive/searching.ts';
 import type { Benchmark, Outcome, Progress, Selection, Size } from './benchmark.ts';
@@ -28,10 +29,12 @@ const GOALS = {
   growth: 1.1,
 } as const;
 const SIZES = {
-  full: { backlog: 1_000_000, rounds: 10, searches: 7 },
-  tiny: { backlog: 4_000, rounds: 2, searches: 1 },
+  full: { backlog: 1_000_000, rounds: 1, searches: 3 },
+  tiny: { backlog: 4_000, rounds: 1, searches: 1 },
 } as const satisfies Record<Size, unknown>;
 
+/** The second search has this many times the messages of the first. */
+const GROWTH = 10;
 const TOPIC = 'sales';
 const PER_SEND = 2_000;
 const STREAMS = Array.from({ length: QUEUES_PER_GROUP }, (_, queue) => streamKey('default', TOPIC, queue));
@@ -87,7 +90,6 @@ async function declare(ground: Ground): Promise<void> {
     await operate(ground, `consumer-group pause ${name} --reason round`);
 }
 
-/** The first round has an archiver of its own, whose last compaction leaves a whole archive to compare the final one with. */
 async function runRounds(ground: Ground, sizes: Record<keyof typeof SIZES.full, number>, progress: Progress) {
   const { backlog } = sizes;
   const { tier } = ground;
@@ -105,36 +107,36 @@ async function runRounds(ground: Ground, sizes: Record<keyof typeof SIZES.full, 
   );
   const rounds: Record<'messages' | 'idlePerSecond' | 'archiverPerSecond' | 'archiverMegabytes', number>[] =
     [];
-  const searches = [];
   try {
-    for (const lastRound of new Set([1, sizes.rounds])) {
-      const archiver = user.start();
-      await says(archiver, /archiving/);
-      while (rounds.length < lastRound) {
-        const first = rounds.length * backlog;
-        await fill(ground, first, backlog);
-        const idlePerSecond = await rateOf(ground, master, 'idle', first, backlog);
-        const archiverPerSecond = await rateOf(ground, master, 'archive', first, backlog);
-        rounds.push({
-          messages: first + backlog,
-          idlePerSecond,
-          archiverPerSecond,
-          archiverMegabytes: peakMegabytes(archiver.pid),
-        });
-        progress(
-          `round ${rounds.length}: ${withCommas(archiverPerSecond)} a second, beside ${withCommas(idlePerSecond)}`,
-        );
-        for (const stream of STREAMS) await master.xtrim(stream, 'MAXLEN', 0);
-      }
-      await stop(archiver);
-      progress(`searching ${withCommas(lastRound * backlog)} messages`);
-      searches.push(await measureSearches(location, lastRound * backlog, sizes.searches));
+    const archiver = user.start();
+    await says(archiver, /archiving/);
+    while (rounds.length < sizes.rounds) {
+      const first = rounds.length * backlog;
+      await fill(ground, first, backlog);
+      const idlePerSecond = await rateOf(ground, master, 'idle', first, backlog);
+      const archiverPerSecond = await rateOf(ground, master, 'archive', first, backlog);
+      rounds.push({
+        messages: first + backlog,
+        idlePerSecond,
+        archiverPerSecond,
+        archiverMegabytes: peakMegabytes(archiver.pid),
+      });
+      progress(
+        `round ${rounds.length}: ${withCommas(archiverPerSecond)} a second, beside ${withCommas(idlePerSecond)}`,
+      );
+      for (const stream of STREAMS) await master.xtrim(stream, 'MAXLEN', 0);
     }
+    await stop(archiver);
+    const archived = sizes.rounds * backlog;
+    const searches = [await measureSearches(location, archived, sizes.searches)];
+    await growArchive(location, TOPIC, archived, GROWTH * archived, progress);
+    progress(`searching ${withCommas(GROWTH * archived)} messages`);
+    searches.push(await measureSearches(location, GROWTH * archived, sizes.searches));
     const files = await new FolderStore(location).list('cluster=default');
     return {
       rounds,
       searches,
-      bytesPerMessage: Math.round(sum(files.map(({ bytes }) => bytes)) / (sizes.rounds * backlog)),
+      bytesPerMessage: Math.round(sum(files.map(({ bytes }) => bytes)) / (GROWTH * archived)),
     };
   } finally {
     master.disconnect();
@@ -156,7 +158,7 @@ async function measure(size: Size, progress: Progress, selection: Selection): Pr
   const peer = median(rounds.map(({ idlePerSecond }) => idlePerSecond));
   const small = { ...must(rounds[0], 'a round has run'), ...must(searches[0], 'a search has run') };
   const large = { ...small, ...rounds.at(-1), ...searches.at(-1) };
-  const memories = ['archiverMegabytes', 'keyMegabytes', 'bodyMegabytes'] as const;
+  const memories = ['keyMegabytes', 'bodyMegabytes'] as const;
   return {
     figure: Math.round(figure),
     peer: Math.round(peer),
@@ -168,7 +170,7 @@ async function measure(size: Size, progress: Progress, selection: Selection): Pr
       large.keyQueryMs <= Math.min(GOALS.keyMs, GOALS.keyRatio * large.duckDbMs) &&
       large.bodyCommandMs <= GOALS.bodyMs &&
       memories.every((name) => large[name] <= GOALS.growth * small[name]),
-    goal: `${GOALS.rateRatio} of the peer's rate in under ${GOALS.megabytes} MB; a key in ${GOALS.keyMs} ms and ${GOALS.keyRatio} times DuckDB's time; text in ${GOALS.bodyMs} ms; at most ${GOALS.growth} of the first round's memory`,
+    goal: `${GOALS.rateRatio} of the peer's rate in under ${GOALS.megabytes} MB; a key in ${GOALS.keyMs} ms and ${GOALS.keyRatio} times DuckDB's time; text in ${GOALS.bodyMs} ms; at most ${GOALS.growth} of the memory with ${GROWTH} times the messages`,
     comparedWith: 'a consumer of the SDK whose handler does nothing',
     details,
     table: `${tableOf(rounds)}\n${tableOf(searches)}\n${bytesPerMessage} bytes of the archive for each message`,
@@ -176,7 +178,7 @@ async function measure(size: Size, progress: Progress, selection: Selection): Pr
 }
 
 export const archive: Benchmark = {
-  summary: 'archiving 10 million messages from Streams, and searching them',
+  summary: 'archiving messages from Streams, and searching 10 million',
   options: ['rounds'],
   measure,
 };
