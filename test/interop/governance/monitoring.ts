@@ -1,5 +1,6 @@
 /** A real Prometheus and Alertmanager on the files of `deploy/observe`. Only addresses and the list of teams are replaced. */
-import { copyFileSync, existsSync, openSync, readFileSync, writeFileSync } from 'node:fs';
+import { once } from 'node:events';
+import { copyFileSync, existsSync, openSync, readFileSync, realpathSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { parseDocument } from 'yaml';
 import { z } from 'zod';
@@ -65,10 +66,11 @@ function writeFiles({ directory, tier, receiver }: Place, teams: readonly string
 
 /**
  * Debian's Alertmanager reads its templates from a fixed path under /usr/share. If its package was only unpacked, the
- * program runs in a mount namespace of its own, in which the package's folder stands at that path.
+ * program runs in a mount namespace of its own, in which the package's folder stands at that path. The PATH may have
+ * only a link to the program, so the folder is looked for beside the link's target.
  */
 function commandOf(program: string): readonly string[] {
-  const share = join(dirname(program), '../share');
+  const share = join(dirname(realpathSync(program)), '../share');
   if (share === '/usr/share' || !existsSync(join(share, 'prometheus/alertmanager'))) return [program];
   return ['unshare', '--mount', 'sh', '-c', 'mount --bind "$0" /usr/share && exec "$@"', share, program];
 }
@@ -83,22 +85,31 @@ export async function startMonitoring(
 ): Promise<void> {
   const { host, directory, tier } = place;
   writeFiles(place, teams);
-  const start = (name: keyof Programs, ...options: readonly string[]): void => {
-    const log = openSync(join(directory, `${name}.log`), 'w');
+  /** Resolves with the program's log if the program ends. */
+  const start = async (name: keyof Programs, ...options: readonly string[]): Promise<string> => {
+    const logFile = join(directory, `${name}.log`);
+    const log = openSync(logFile, 'w');
     const line = [
       ...commandOf(programs[name]),
       `--config.file=${name}.yml`,
       `--web.listen-address=:${PORTS[name]}`,
       ...options,
     ];
-    host.spawn(line, { cwd: directory, stdio: ['ignore', log, log] });
+    await once(host.spawn(line, { cwd: directory, stdio: ['ignore', log, log] }), 'exit');
+    return `${programs[name]} has ended:\n${readFileSync(logFile, 'utf8')}`;
   };
-  start('alertmanager', '--storage.path=alertmanager-data', '--cluster.listen-address=');
-  start('prometheus', '--storage.tsdb.path=prometheus-data');
+  const ends = [
+    start('alertmanager', '--storage.path=alertmanager-data', '--cluster.listen-address='),
+    start('prometheus', '--storage.tsdb.path=prometheus-data'),
+  ];
   const get = (name: keyof Programs, path: string) => fetch(`http://${host.address}:${PORTS[name]}${path}`);
-  await eventually('Alertmanager is ready', async () => (await get('alertmanager', '/-/ready')).ok);
-  await eventually('Prometheus scrapes every node', async () => {
-    const answer = await get('prometheus', `/api/v1/query?query=${encodeURIComponent('up == 1')}`);
-    return vectorSchema.parse(await answer.json()).data.result.length === tier.nodes.length;
-  });
+  const untilReady = async (): Promise<void> => {
+    await eventually('Alertmanager is ready', async () => (await get('alertmanager', '/-/ready')).ok);
+    await eventually('Prometheus scrapes every node', async () => {
+      const answer = await get('prometheus', `/api/v1/query?query=${encodeURIComponent('up == 1')}`);
+      return vectorSchema.parse(await answer.json()).data.result.length === tier.nodes.length;
+    });
+  };
+  const failure = await Promise.race([untilReady(), ...ends]);
+  if (failure !== undefined) throw new Error(failure);
 }
