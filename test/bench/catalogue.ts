@@ -3,8 +3,6 @@
 import { archive } from './archive.ts';
 import type { Benchmark } from './benchmark.ts';
 import { delayProxy } from './delay-proxy.ts';
-import { election } from './election.ts';
-import { etcdCommits } from './etcd-commits.ts';
 import { failover } from './failover.ts';
 import { fleet } from './fleet.ts';
 import { gateway } from './gateway.ts';
@@ -29,8 +27,6 @@ import { watching } from './watching.ts';
 export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   routes,
   tls,
-  etcd: etcdCommits,
-  election,
   'delay-proxy': delayProxy,
   failover,
   'spring-redis': springRedis,

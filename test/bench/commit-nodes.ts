@@ -12,27 +12,19 @@ const PLACES = [
 ] as const;
 
 export type CommitNodes = {
-  readonly all: readonly Forked[];
-  readonly pids: readonly number[];
   /** As it is now: on a busy machine leadership moves. */
-  roles(): Promise<{ readonly leader: Forked; readonly follower: Forked }>;
+  leader(): Promise<Forked>;
   end(): Promise<void>;
 };
 
-export async function startCommitNodes(
-  directory: string,
-  certificates: string | null = null,
-): Promise<CommitNodes> {
+export async function startCommitNodes(directory: string, certificates: string | null): Promise<CommitNodes> {
   const members: { readonly name: string; readonly site: string; readonly port: number }[] = [];
   for (const place of PLACES) members.push({ ...place, port: await freePort() });
   const nodes = PLACES.map(() => forkBeside('commit-node'));
-  const pids = nodes.map(({ pid }) => pid);
-  const roles: CommitNodes['roles'] = () =>
+  const leader = (): Promise<Forked> =>
     eventually('a leader is elected', async () => {
       const statuses = await Promise.all(nodes.map((node) => node.ask({ kind: 'status' }, nodeStatus)));
-      const leader = nodes[statuses.findIndex(({ isLeader }) => isLeader)];
-      const follower = nodes[statuses.findIndex(({ isLeader }) => !isLeader)];
-      return leader === undefined || follower === undefined ? null : { leader, follower };
+      return nodes[statuses.findIndex(({ isLeader }) => isLeader)] ?? null;
     });
   const end = async (): Promise<void> => {
     await Promise.all(nodes.map((node) => node.end()));
@@ -51,8 +43,8 @@ export async function startCommitNodes(
         return node.ask(question, nothing);
       }),
     );
-    await roles();
-    return { all: nodes, pids, roles, end };
+    await leader();
+    return { leader, end };
   } catch (error) {
     await end();
     throw error;

@@ -59,7 +59,7 @@ async function compareCommits(size: Size, progress: Progress): Promise<Compared>
     const tiers = { secured: await start('secured', directory), plain: await start('plain', null) };
     const { commands } = SIZES[size];
     return await inTurns(tiers, size, progress, async (tier) => {
-      const { leader } = await tier.roles();
+      const leader = await tier.leader();
       const question = { kind: 'commit', inFlight: 64, commands, commandBytes: 200 };
       return (commands * 1_000) / (await leader.ask(question, committed, COMMIT_TIMEOUT_MS)).elapsedMs;
     });

@@ -6,7 +6,6 @@ import type { Progress } from './benchmark.ts';
 
 /** The package of Debian that holds each program. */
 const PACKAGES: Readonly<Record<string, string>> = {
-  etcd: 'etcd-server',
   ip: 'iproute2',
   java: 'default-jdk-headless',
   javac: 'default-jdk-headless',

@@ -23,8 +23,8 @@ export const commitNodeQuestion = z.discriminatedUnion('kind', [
 ]);
 
 export const nothing = z.object({});
-export const nodeStatus = z.object({ isLeader: z.boolean(), commitIndex: z.int() });
-export const committed = z.object({ elapsedMs: z.number(), p50Ms: z.number(), p99Ms: z.number() });
+export const nodeStatus = z.object({ isLeader: z.boolean() });
+export const committed = z.object({ elapsedMs: z.number() });
 
 export type CommitNodeStart = z.infer<typeof start>;
 export type CommitLoad = Omit<z.infer<typeof commit>, 'kind'>;

@@ -18,7 +18,6 @@ import { openDiskLog } from '../../../src/platform/disk-log/disk-log.ts';
 import { createLogger } from '../../../src/platform/logger.ts';
 import { tcpTransport } from '../../../src/platform/peers/transport.ts';
 import { peerTlsOf } from '../../support/certificates.ts';
-import { percentile } from '../samples.ts';
 import { type CommitLoad, type CommitNodeStart, commitNodeQuestion } from './commit-messages.ts';
 import { answerQuestions } from './forked.ts';
 
@@ -114,25 +113,18 @@ async function commit(nodeApi: NodeApi, { commands, inFlight, commandBytes }: Co
   if (nodeApi.state().featureLevel < FEATURE_LEVEL)
     await nodeApi.submit({ type: 'propose', command: { type: 'tier.raiseLevel', level: FEATURE_LEVEL } });
   const make = commandMaker(commandBytes);
-  const latenciesMs: number[] = [];
   let next = 0;
   const lane = async (): Promise<void> => {
     while (next < commands) {
       const command = make(next);
       next += 1;
-      const startedMs = performance.now();
       const reply = await nodeApi.submit({ type: 'propose', command });
       if (!reply.ok) throw new Error(`a command was refused: ${reply.refusal.message}`);
-      latenciesMs.push(performance.now() - startedMs);
     }
   };
   const startedMs = performance.now();
   await Promise.all(Array.from({ length: inFlight }, lane));
-  return {
-    elapsedMs: performance.now() - startedMs,
-    p50Ms: percentile(latenciesMs, 0.5),
-    p99Ms: percentile(latenciesMs, 0.99),
-  };
+  return { elapsedMs: performance.now() - startedMs };
 }
 
 function must<Value>(value: Value | undefined | null): Value {
@@ -147,11 +139,8 @@ answerQuestions(commitNodeQuestion, async (question) => {
       node = await start(question);
       return {};
     case 'status': {
-      const { role, commitIndex, appliedIndex } = must(node).status();
-      return {
-        isLeader: role === 'leader' && must(node).isCurrent() && appliedIndex > 0,
-        commitIndex,
-      };
+      const { role, appliedIndex } = must(node).status();
+      return { isLeader: role === 'leader' && must(node).isCurrent() && appliedIndex > 0 };
     }
     case 'commit':
       return commit(must(node), question);
