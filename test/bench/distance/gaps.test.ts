@@ -26,3 +26,8 @@ test('a goal is missed without a peer, after a loss, and if the writer did not r
   assert.equal(isMet(round('pollux', 100, { lost: 1 }), round('peer', 900)), false);
   assert.equal(isMet(round('pollux', 100, { hasResumed: false }), round('peer', 900)), false);
 });
+
+test("another client of pollux is no peer, and its losses do not miss pollux's goal", () => {
+  const other = round('pollux', 50, { otherClient: 'ioredis', lost: 1 });
+  assert.equal(isMet(round('pollux', 100), other, round('peer', 200)), true);
+});

@@ -13,29 +13,30 @@ export type Gap = {
   readonly lost: number;
 };
 
-export type GapRound = Gap & { readonly fault: string; readonly system: string };
+export type GapRound = Gap & {
+  readonly fault: string;
+  readonly system: string;
+  /** Set if the system is measured with more than one client. Goals concern only the rounds without it. */
+  readonly otherClient?: string | undefined;
+};
 
 /** A limit for pollux's median gap as a share of the quickest peer's, or for its longest gap. */
 export type GapGoal = { readonly ratio: number } | { readonly longestMs: number };
 
-export function describeRound({
-  fault,
-  system,
-  leaderSite,
-  gapMs,
-  hasResumed,
-  acknowledged,
-  lost,
-}: GapRound): string {
+const labelOf = ({ system, otherClient }: GapRound): string =>
+  otherClient === undefined ? system : `${system} with ${otherClient}`;
+
+export function describeRound(round: GapRound): string {
+  const { fault, leaderSite, gapMs, hasResumed, acknowledged, lost } = round;
   const leader = leaderSite === null ? '' : `, leader in ${leaderSite}`;
   const gap = `${hasResumed ? '' : 'still stalled after '}${Math.round(gapMs)} ms`;
-  return `${fault}, ${system}${leader}: ${gap}, ${lost} of ${acknowledged} acknowledged writes lost`;
+  return `${fault}, ${labelOf(round)}${leader}: ${gap}, ${lost} of ${acknowledged} acknowledged writes lost`;
 }
 
 const medianGapMs = (rounds: readonly Gap[]): number => median(rounds.map(({ gapMs }) => gapMs));
 
 function rowOf(all: readonly GapRound[], fault: string, system: string) {
-  const rounds = all.filter((round) => round.fault === fault && round.system === system);
+  const rounds = all.filter((round) => round.fault === fault && labelOf(round) === system);
   return {
     fault,
     system,
@@ -59,10 +60,11 @@ export function outcomeOfGaps(
   comparedWith: string,
 ): Outcome {
   const faults = [...new Set(rounds.map(({ fault }) => fault))];
-  const systems = [...new Set(rounds.map(({ system }) => system))];
+  const systems = [...new Set(rounds.map(labelOf))];
+  const peerNames = new Set(rounds.filter(({ system }) => system !== 'pollux').map(labelOf));
   const rows = faults.flatMap((fault) => systems.map((system) => rowOf(rounds, fault, system)));
   const quickestPeerMs = (fault: string): number => {
-    const peers = rows.filter((row) => row.fault === fault && row.system !== 'pollux');
+    const peers = rows.filter((row) => row.fault === fault && peerNames.has(row.system));
     return peers.length === 0 ? Number.NaN : Math.min(...peers.map(({ medianMs }) => medianMs));
   };
   const isMet = (fault: string): boolean => {

@@ -23,7 +23,7 @@ const TIERS: Readonly<Record<Size, TierOptions>> = {
   },
 };
 
-export type SystemName = 'pollux' | 'Sentinel' | 'Sentinel, WAIT 1';
+export type SystemName = 'pollux' | 'Sentinel';
 
 type RedisPlan = {
   readonly size: Size;
@@ -58,8 +58,7 @@ export async function startRedisSites(name: SystemName, plan: RedisPlan, defer: 
   const options = { groups, redisConfig: REDIS_CONFIG, machineFor };
   const pollux =
     name === 'pollux' ? await startPolluxSystem({ ...options, hasTopics, tier: TIERS[size] }) : null;
-  const system =
-    pollux ?? (await startSentinelSystem({ ...options, waitCount: name === 'Sentinel' ? 0 : 1 }));
+  const system = pollux ?? (await startSentinelSystem({ ...options, waitCount: 0 }));
   defer(system.close);
   return { system, pollux, sites, clients, proxies: await applyLayout(sites, layout, defer) };
 }

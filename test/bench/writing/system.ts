@@ -111,3 +111,14 @@ export async function readBack(system: System): Promise<ReadonlySet<string>> {
   }
   return found;
 }
+
+/** Removes all messages, so that the resyncs of a later round copy no more than those of the first. */
+export async function emptyQueues(system: System): Promise<void> {
+  for (const target of system.targets) {
+    const { redis } = await system.masterOf(target);
+    const client = redis.client({ commandTimeout: ANSWER_TIMEOUT_MS });
+    for (let queue = 0; queue < QUEUES; queue += 1)
+      await client.xtrim(streamKey('default', target, queue), 'MAXLEN', 0);
+    client.disconnect();
+  }
+}
