@@ -24,7 +24,7 @@ export type ConnectionOptions = {
   readonly node?: readonly string[];
   readonly tokenFile?: string;
   readonly caFile?: string;
-  /** How long to wait for each node's answer, in seconds. */
+  /** How long to wait for each node's answer, in milliseconds. */
   readonly timeout: number;
 };
 
@@ -39,7 +39,7 @@ export function connectionOf(io: CliIo, options: ConnectionOptions): AdminClient
   return {
     nodes,
     token: tokenOf(io, options.tokenFile),
-    timeoutMs: options.timeout * 1_000,
+    timeoutMs: options.timeout,
     fetch: fetchOf(io, options.caFile),
   };
 }

@@ -7,8 +7,10 @@ import { type Command, Option } from 'commander';
 import { ON_SHORTAGE, USERS_IN, WRITE_POLICIES } from '../contract/choices.ts';
 import type { GroupSettings } from '../contract/groups.ts';
 import { durationText } from '../core/primitives/figure-text.ts';
-import { DEFAULT_BUSY_TIMEOUT_MS, GROUP_DEFAULTS } from '../core/primitives/limits.ts';
-import { readCount, readTimeFence } from './option-values.ts';
+import { DEFAULT_BUSY_TIMEOUT_MS, GROUP_DEFAULTS, LIMITS } from '../core/primitives/limits.ts';
+import { detectionOption, durationWord, readDurationIn, readTimeFence } from './duration-options.ts';
+import { formerly } from './former-options.ts';
+import { readCount } from './option-values.ts';
 import type { AnyCommand } from './register.ts';
 import { timeFenceText } from './words.ts';
 
@@ -16,6 +18,8 @@ type Setting<Value> = {
   readonly title: string;
   readonly option: () => Option;
   readonly text: (value: Value) => string;
+  /** The default as it is typed, if that differs from its value. */
+  readonly shownDefault?: string;
 };
 
 type Values = { [Name in keyof Required<GroupSettings>]: NonNullable<GroupSettings[Name]> };
@@ -43,37 +47,47 @@ const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
     title: 'time fence',
     option: () =>
       new Option(
-        '--time-fence <seconds|off>',
-        'a master that has too few responding slaves for this many seconds refuses all writes (Redis min-replicas-max-lag, error NOREPLICAS); with --on-shortage degrade, pollux lets it take writes again, but only while a majority of the pollux nodes is up',
+        '--time-fence <duration|off>',
+        'a master that has too few responding slaves for this long, such as 3s, refuses all writes (Redis min-replicas-max-lag, error NOREPLICAS); with --on-shortage degrade, pollux lets it take writes again, but only while a majority of the pollux nodes is up',
       ).argParser(readTimeFence),
     text: timeFenceText,
+    shownDefault: durationWord(GROUP_DEFAULTS.timeFenceSeconds * 1_000),
   },
   detectionMs: {
     title: 'detection',
     option: () =>
-      new Option(
-        '--detection-ms <ms>',
-        `how long a master may be silent before it is suspected to be down; if left at ${GROUP_DEFAULTS.detectionMs}, pollux waits less than this for a dead host, and longer for a busy master`,
-      ).argParser(readCount(1)),
+      detectionOption(
+        `how long a master may be silent before it is suspected to be down; if left at ${durationWord(GROUP_DEFAULTS.detectionMs)}, pollux waits less than this for a dead host, and longer for a busy master`,
+      ),
     text: durationText,
+    shownDefault: durationWord(GROUP_DEFAULTS.detectionMs),
   },
   patienceMs: {
     title: 'busy timeout',
     option: () =>
-      new Option(
+      formerly(
         '--patience-ms <ms>',
-        `the busy timeout: how long a reachable master may be busy or unable to serve before it is suspected to be down; the default is ${DEFAULT_BUSY_TIMEOUT_MS}, but if you have changed --detection-ms, that value is the default for a busy master`,
-      ).argParser(readCount(1)),
+        new Option(
+          '--busy-timeout <duration>',
+          `how long a reachable master may be busy or unable to serve before it is suspected to be down; the default is ${durationWord(DEFAULT_BUSY_TIMEOUT_MS)}, but if you have changed --detection, that value is the default for a busy master`,
+        ).argParser(readDurationIn(LIMITS.shortestDetectionMs, LIMITS.longestBusyTimeoutMs)),
+        readCount(1),
+      ),
     text: durationText,
   },
   cooldownMs: {
     title: 'cool-down',
     option: () =>
-      new Option(
+      formerly(
         '--cooldown-ms <ms>',
-        'the time after an automatic failover during which pollux does not replace a master that merely stops answering; 0 turns this cool-down off',
-      ).argParser(readCount(0)),
+        new Option(
+          '--cooldown <duration>',
+          'the time after an automatic failover during which pollux does not replace a master that merely stops answering; 0s turns this cool-down off',
+        ).argParser(readDurationIn(0, LIMITS.longestCooldownMs)),
+        readCount(0),
+      ),
     text: durationText,
+    shownDefault: durationWord(GROUP_DEFAULTS.cooldownMs),
   },
   usersIn: {
     title: 'users in',
@@ -133,7 +147,9 @@ export function withSettings(command: Command, use: 'declaration' | 'change'): C
   command.addOption(useOption()).hook('preAction', applyUse);
   for (const name of names) {
     const option = SETTINGS[name].option();
-    command.addOption(use === 'declaration' ? option.default(DEFAULTS[name]) : option);
+    command.addOption(
+      use === 'declaration' ? option.default(DEFAULTS[name], SETTINGS[name].shownDefault) : option,
+    );
   }
   return command;
 }

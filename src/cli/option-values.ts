@@ -87,21 +87,10 @@ export const readCount =
     return Number(text);
   };
 
-/** Node.js fires a timer longer than 2^31 - 1 milliseconds after 1 millisecond. */
-const LONGEST_WAIT_SECONDS = Math.floor((2 ** 31 - 1) / 1_000);
-
-/** Parses a timeout in whole seconds, up to the longest that a timer supports. */
-export function readSeconds(text: string): number {
-  const seconds = readCount(1)(text);
-  if (seconds > LONGEST_WAIT_SECONDS)
-    throw new InvalidArgumentError(`The unit is seconds, and ${LONGEST_WAIT_SECONDS} is the most.`);
-  return seconds;
-}
-
-/** Parses `--time-fence` (the master's `min-replicas-max-lag`) into whole seconds. `off` becomes 0. */
-export const readTimeFence = (text: string): number => (text === 'off' ? 0 : readCount(1)(text));
-
-/** Parses a duration such as `90s` or `1h30m` into milliseconds. */
+/**
+ * Parses a duration such as `90s` or `1h30m` into milliseconds. It also takes `1.5h` and `3 days`, because its options
+ * were released with those forms. A new option uses `readDurationIn`.
+ */
 export function readDuration(text: string): number {
   const totalMs = parseDurationMs(text);
   if (!(totalMs >= 1)) throw wrong(text, 'NUMBER above 0 followed by ms, s, m, h, d or w, such as 2h');

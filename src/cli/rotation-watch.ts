@@ -149,7 +149,7 @@ class RotationWatch {
 
 export type Following = {
   /** The maximum time to wait. If it is omitted, the command waits until the rotation ends. */
-  readonly waitSeconds?: number | undefined;
+  readonly maxWaitMs?: number | undefined;
   /** Whether the rotation has ended as the command wanted. */
   readonly isAsAsked: (report: DrillReport) => boolean;
   /** Further fields of the `--json` output, beside `report`. */
@@ -162,13 +162,13 @@ export async function followRotation(
   following: Following,
 ): Promise<Outcome> {
   const { paint, progress } = invocation;
-  const { waitSeconds = Number.POSITIVE_INFINITY, isAsAsked, json } = following;
+  const { maxWaitMs = Number.POSITIVE_INFINITY, isAsAsked, json } = following;
   const again = `'${commandLine('drill show', [id], { follow: true })}' follows it`;
   invocation.interruption.say(
     `rotation ${id} goes on in the tier; ${again}, 'pollux drill pause' pauses it, 'pollux drill abort' ends it`,
   );
   progress.note(`rotation ${id} goes on if you leave; ${again}, 'pollux drill abort' ends it`);
-  const watch = new RotationWatch(invocation, id, waitSeconds * 1_000);
+  const watch = new RotationWatch(invocation, id, maxWaitMs);
   while (!watch.isOver) {
     const waiting = waitText(watch.report);
     await progress.during(waiting, watch.untilOtherThan(waiting));
@@ -177,8 +177,8 @@ export async function followRotation(
   if (report?.endedWallMs == null) {
     const message =
       report === null || lastFailure !== null
-        ? neverShown(`rotation ${id}`, Math.min(waitSeconds, WATCH_LIMITS.unseenMs / 1_000), lastFailure)
-        : `rotation ${id} was not over after ${waitSeconds} s: ${oneLine(report.headline)}`;
+        ? neverShown(`rotation ${id}`, Math.min(maxWaitMs, WATCH_LIMITS.unseenMs) / 1_000, lastFailure)
+        : `rotation ${id} was not over after ${maxWaitMs / 1_000} s: ${oneLine(report.headline)}`;
     const error = { code: 'outcomeUnknown', message };
     return {
       exit: EXIT.outcomeUnknown,

@@ -3,18 +3,22 @@
  * exactly one JSON value is written to stdout, whatever happens, errors included.
  */
 
-import { Argument, Command, CommanderError, Help } from 'commander';
+import { Argument, Command, CommanderError, Help, Option } from 'commander';
 import { DEFAULT_CLUSTER } from '../core/primitives/command-line.ts';
 import { askThrough, outcomeOf } from './ask.ts';
 import { addCommands } from './command-tree.ts';
 import { connectionOf } from './connection.ts';
+import { durationWord, readTimeout } from './duration-options.ts';
+import { acceptFormerOptions } from './former-options.ts';
 import { InterruptibleClient, Interruption } from './interruption.ts';
-import { collect, readNodeUrl, readSeconds } from './option-values.ts';
+import { collect, readNodeUrl } from './option-values.ts';
 import { done, EXIT, failed, type Outcome } from './outcome.ts';
 import type { AnyCommand, Register } from './register.ts';
 import { devCommand, gatewayCommand, serveCommand } from './serve-command.ts';
 import type { CliIo } from './terminal.ts';
 import { confirmOn, forScreen, oneLine, paintFor, progressOn } from './terminal.ts';
+
+const DEFAULT_TIMEOUT_MS = 15_000;
 
 const EXIT_CODES = `
 Exit codes: ${EXIT.done} done, ${EXIT.refused} refused by the tier, ${EXIT.usage} wrong usage, ${EXIT.unreachable} no node answered, ${EXIT.outcomeUnknown} outcome unknown,
@@ -108,7 +112,11 @@ const programFor = (io: Pick<CliIo, 'stdout' | 'stderr' | 'version'>, json: bool
       "the file with the CA certificate that verifies the nodes' certificates (default: POLLUX_CA_FILE)",
     )
     .option('--cluster <name>', 'the cluster that the named groups and topics belong to', DEFAULT_CLUSTER)
-    .option('--timeout <seconds>', "how long to wait for each node's answer", readSeconds, 15)
+    .addOption(
+      new Option('--timeout <duration>', "how long to wait for each node's answer")
+        .argParser(readTimeout)
+        .default(DEFAULT_TIMEOUT_MS, durationWord(DEFAULT_TIMEOUT_MS)),
+    )
     .option('--json', 'print exactly one JSON value, for scripts')
     .exitOverride()
     .configureOutput({ writeOut: (text) => io.stdout.write(text), writeErr: (text) => io.stderr.write(text) })
@@ -135,8 +143,9 @@ const interruptionOn = (io: CliIo, json: boolean): Interruption =>
  */
 const registerOn =
   (program: Program, io: CliIo, end: (outcome: Outcome) => void): Register =>
-  (command, body) =>
-    command.copyInheritedSettings(program).action(async () => {
+  (command, body) => {
+    acceptFormerOptions(command);
+    return command.copyInheritedSettings(program).action(async () => {
       const options = program.opts();
       const connection = connectionOf(io, options);
       const interruption = interruptionOn(io, options.json === true);
@@ -170,6 +179,7 @@ const registerOn =
         ),
       );
     });
+  };
 
 /** Adds commands that contact no node to the last section of the help. */
 function addOfflineCommands(program: AnyCommand, commands: readonly AnyCommand[]): void {

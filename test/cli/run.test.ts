@@ -245,7 +245,7 @@ describe('what could not work is refused before a node is asked', () => {
   });
 
   for (const [option, value, words] of [
-    ['--timeout', '3000000', /unit is seconds/],
+    ['--timeout', '3000000', /between 1ms and 24d/],
     ['--node', 'http://127.0.0.1:7400/pollux/', /below the path \/pollux\//],
     ['--node', 'http://ann@127.0.0.1:7400', /no user/],
   ] as const) {

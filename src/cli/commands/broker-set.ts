@@ -9,6 +9,7 @@ import { durationText } from '../../core/primitives/figure-text.ts';
 import { brokerFactText, brokerTables } from '../../reports/details.ts';
 import { orFail } from '../ask.ts';
 import { withDetails } from '../details.ts';
+import { detectionOption } from '../duration-options.ts';
 import { listBrokerSets } from '../lists.ts';
 import { readCount } from '../option-values.ts';
 import { done, failed } from '../outcome.ts';
@@ -192,15 +193,15 @@ const brokerSetList: Subcommand = (register) =>
 type Change = {
   readonly policy?: (typeof BROKER_SET_POLICIES)[number];
   readonly onShortage?: (typeof ON_SHORTAGE)[number];
-  readonly detectionMs?: number;
+  readonly detection?: number;
   readonly uncleanElection?: 'on' | 'off';
 };
 
-function changeText({ policy, onShortage, detectionMs, uncleanElection }: Change): string {
+function changeText({ policy, onShortage, detection, uncleanElection }: Change): string {
   const parts = [
     policy === undefined ? null : `policy ${policy}`,
     onShortage === undefined ? null : `on shortage ${onShortage}`,
-    detectionMs === undefined ? null : `detection ${durationText(detectionMs)}`,
+    detection === undefined ? null : `detection ${durationText(detection)}`,
     uncleanElection === undefined ? null : `unclean election ${uncleanElection}`,
   ];
   return parts.filter((part) => part !== null).join(', ');
@@ -223,10 +224,10 @@ const brokerSetSet: Subcommand = (register) =>
           "what happens when the last broker outside the master's IDC would leave the sync state set: block stops writes, and degrade continues with one IDC",
         ).choices(ON_SHORTAGE),
       )
-      .option(
-        '--detection-ms <ms>',
-        'how long a master may be silent before it is suspected to be down; pollux always waits at least three heartbeat periods',
-        readCount(1),
+      .addOption(
+        detectionOption(
+          'how long a master may be silent before it is suspected to be down, such as 2s; pollux always waits at least three heartbeat periods',
+        ),
       )
       .addOption(
         new Option(
@@ -238,10 +239,14 @@ const brokerSetSet: Subcommand = (register) =>
       if (Object.keys(options).length === 0)
         return failed(
           'usage',
-          'nothing to change: give --policy, --on-shortage, --detection-ms or --unclean-election',
+          'nothing to change: give --policy, --on-shortage, --detection or --unclean-election',
         );
-      const { uncleanElection, ...others } = options;
-      const body = { ...others, ...(uncleanElection && { uncleanElection: uncleanElection === 'on' }) };
+      const { uncleanElection, detection, ...others } = options;
+      const body = {
+        ...others,
+        ...(detection !== undefined && { detectionMs: detection }),
+        ...(uncleanElection && { uncleanElection: uncleanElection === 'on' }),
+      };
       const answer = await ask(`changing ${brokerSet}`, 'brokerSetChange', {
         parameters: { brokerSet },
         body,

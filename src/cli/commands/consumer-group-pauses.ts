@@ -9,7 +9,7 @@ import type { Committed } from '../../contract/scalars.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
 import { type PauseScope, pauseScopeText } from '../../core/streams/pauses.ts';
 import { follow } from '../ask.ts';
-import { readSeconds } from '../option-values.ts';
+import { maxWaitOption } from '../duration-options.ts';
 import { done, EXIT, failed, type Outcome } from '../outcome.ts';
 import { type Finding, PauseWatch } from '../pause-watch.ts';
 import type { Invocation, OptionsOf, Subcommand } from '../register.ts';
@@ -28,13 +28,9 @@ const withScope = (command: Command, waitsUntil: string) =>
     .option('--member <name>', 'the pause covers only the members with this name')
     .option('--wait', `wait until ${waitsUntil}`)
     .addOption(
-      new Option(
-        '--wait-seconds <seconds>',
-        'the maximum time to wait for the members; this option implies --wait',
-      )
-        .argParser(readSeconds)
-        .default(300)
-        .implies({ wait: true }),
+      maxWaitOption(300_000, 'the maximum time to wait for the members; this option implies --wait').implies({
+        wait: true,
+      }),
     );
 
 function scopeOf({ idc, member }: Options): PauseScope {
@@ -61,12 +57,12 @@ export function pauseTable(paint: Paint, { pauses = [] }: Pick<ConsumerGroupAnsw
 /** Calls `look` until its result is no longer `waiting` or the wait times out, and prints what it is waiting for. */
 async function awaitFinding(
   { progress }: Invocation,
-  waitSeconds: number,
+  maxWaitMs: number,
   look: () => Promise<Finding>,
 ): Promise<Finding> {
   let said = { text: '', atMs: performance.now() };
   let finding: Finding = { kind: 'waiting', text: '' };
-  for await (finding of follow(look, { everyMs: LOOK_INTERVAL_MS, forMs: waitSeconds * 1_000 })) {
+  for await (finding of follow(look, { everyMs: LOOK_INTERVAL_MS, forMs: maxWaitMs })) {
     if (finding.kind !== 'waiting') break;
     if (finding.text === said.text || performance.now() - said.atMs < NOTE_INTERVAL_MS) continue;
     progress.note(finding.text);
@@ -122,7 +118,7 @@ export const pause: Subcommand = (register) =>
       if (!options.wait) return done(answer, shown);
       invocation.interruption.say(`handlers may still run, and the same command waits for them; ${shown}`);
       const watch = new PauseWatch(invocation, consumerGroup, scope);
-      const following = awaitFinding(invocation, options.waitSeconds, () => watch.drained(performance.now()));
+      const following = awaitFinding(invocation, options.maxWait, () => watch.drained(performance.now()));
       return outcomeOf(
         paint,
         answer,
@@ -155,7 +151,7 @@ export const resume: Subcommand = (register) =>
       if (!options.wait) return done(answer, shown);
       invocation.interruption.say(`${head}; 'pollux topic clients' shows which members read`);
       const watch = new PauseWatch(invocation, consumerGroup, scope);
-      const following = awaitFinding(invocation, options.waitSeconds, () => watch.reading());
+      const following = awaitFinding(invocation, options.maxWait, () => watch.reading());
       return outcomeOf(paint, answer, shown, await progress.during('waiting for the members', following));
     },
   );

@@ -102,7 +102,7 @@ async function show(invocation: Invocation, id: string, follow: boolean): Promis
   if (drill.ok && follow && drill.value.outcome === 'running')
     return followDrill(invocation, { kind: 'drillStarted', drillId: id }, drill.value, {
       wait: true,
-      waitSeconds: Number.POSITIVE_INFINITY,
+      maxWaitMs: Number.POSITIVE_INFINITY,
     });
   if (drill.ok) return done(drill.value, drillText(paint, drill.value));
   if (drill.failure.kind !== 'refused') return failureOutcome(drill.failure);

@@ -16,8 +16,9 @@ import { GROUP_DEFAULTS } from '../../core/primitives/limits.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
 import { type AccessOptions, accessField, readAccess, withAccessOptions } from '../access-options.ts';
 import { follow } from '../ask.ts';
+import { maxWaitOption } from '../duration-options.ts';
 import { settingsIn, USE_QUESTION, withSettings } from '../group-settings.ts';
-import { collect, type Pair, readCount, readPair, readReplica } from '../option-values.ts';
+import { collect, type Pair, readPair, readReplica } from '../option-values.ts';
 import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
 import { type CommandLine, extend, type Invocation, type OptionsOf, type Subcommand } from '../register.ts';
 import { facts, lineList, type Paint, section, table } from '../terminal.ts';
@@ -258,7 +259,7 @@ export async function waitUntilActive(
   return { kind: 'late', group, failure };
 }
 
-export type Waiting = { readonly wait: boolean; readonly waitSeconds: number };
+export type Waiting = { readonly wait: boolean; readonly maxWait: number };
 
 const addCommand = () =>
   extend(
@@ -287,12 +288,7 @@ const addCommand = () =>
     .option('--watch-only', 'only monitor the group while something else manages it; no server is changed')
     .option('--plan', 'only show what would change on each server, and which failures the layout survives')
     .option('--no-wait', 'do not wait until the group is active')
-    .option(
-      '--wait-seconds <seconds>',
-      'the maximum time to wait until the group is active',
-      readCount(1),
-      60,
-    );
+    .addOption(maxWaitOption(60_000, 'the maximum time to wait until the group is active'));
 
 type Options = OptionsOf<typeof addCommand> & GroupTerms;
 
@@ -323,7 +319,7 @@ async function addGroup(
 /** Shows the plan, or follows the group until it is active. */
 export async function addedOutcome(
   invocation: Invocation,
-  { name, wait, waitSeconds }: Waiting & { readonly name: string },
+  { name, wait, maxWait: maxWaitMs }: Waiting & { readonly name: string },
   terms: Omit<PlannedGroup, 'name'>,
   answer: GroupAddAnswer,
 ): Promise<Outcome> {
@@ -341,13 +337,13 @@ export async function addedOutcome(
       `group ${cluster}/${name} is declared; '${commandLine('group show', [name], { cluster })}' follows it`,
     );
   }
-  return waited(invocation, name, waitSeconds, answer);
+  return waited(invocation, name, maxWaitMs, answer);
 }
 
 async function waited(
   invocation: Invocation,
   name: string,
-  waitSeconds: number,
+  maxWaitMs: number,
   committed: GroupAddAnswer,
 ): Promise<Outcome> {
   const { cluster, paint, progress } = invocation;
@@ -359,14 +355,14 @@ async function waited(
   progress.note(`${name}: declared`);
   const end = await progress.during(
     `waiting until ${name} is active`,
-    waitUntilActive(invocation, name, waitSeconds * 1_000),
+    waitUntilActive(invocation, name, maxWaitMs),
   );
   if (end.kind === 'active') {
     const text = `group ${cluster}/${name} is active\n\n${groupText(paint, end.group)}`;
     return done({ committed, group: end.group }, text);
   }
   const why = end.failure === null ? '' : `\n${failureOutcome(end.failure).text}`;
-  const message = `group ${cluster}/${name} is declared and was not active within ${waitSeconds} s; it goes on by itself`;
+  const message = `group ${cluster}/${name} is declared and was not active within ${maxWaitMs / 1_000} s; it goes on by itself`;
   return {
     exit: EXIT.outcomeUnknown,
     json: { error: { code: 'outcomeUnknown', message }, committed, group: end.group },

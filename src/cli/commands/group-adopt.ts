@@ -12,8 +12,9 @@ import { commandFor, commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
 import { accessField, readAccess, readSentinelLogins } from '../access-options.ts';
+import { maxWaitOption } from '../duration-options.ts';
 import { settingsIn, USE_QUESTION } from '../group-settings.ts';
-import { collect, type Pair, readCount, readPlace } from '../option-values.ts';
+import { collect, type Pair, readPlace } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
 import { type CommandLine, extend, type Invocation, type OptionsOf, type Subcommand } from '../register.ts';
 import { facts, oneLine, type Paint, section, table } from '../terminal.ts';
@@ -182,12 +183,7 @@ const adoptCommand = () =>
       'only show what would change on servers and Sentinels, and which failures the layout survives',
     )
     .option('--no-wait', 'do not wait until each group is active')
-    .option(
-      '--wait-seconds <seconds>',
-      'the maximum time to wait until each group is active',
-      readCount(1),
-      60,
-    )
+    .addOption(maxWaitOption(60_000, 'the maximum time to wait until each group is active'))
     .addHelpText(
       'after',
       `\n${BOTH_LISTS.join('\n')}\nAn omitted setting comes from the watched group, from the Sentinels, or from the defaults of 'group add'.`,
@@ -413,7 +409,7 @@ async function adoptAll(
       adopted.push({ committed: answer.value });
       continue;
     }
-    const waiting = waitUntilActive(invocation, group, options.waitSeconds * 1_000);
+    const waiting = waitUntilActive(invocation, group, options.maxWait);
     const end = await progress.during(`waiting until ${group} is active`, waiting);
     if (end.kind === 'late') late.push(group);
     adopted.push({ committed: answer.value, group: end.group });

@@ -10,14 +10,15 @@ import type { GroupReplica } from '../../contract/groups.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { commandFor, commandLine } from '../../core/primitives/command-line.ts';
 import { follow, isRefusedWith, orFail } from '../ask.ts';
+import { maxWaitOption } from '../duration-options.ts';
 import { forGroups, SCOPES } from '../group-selection.ts';
-import { collect, readCount, readPair } from '../option-values.ts';
+import { collect, readPair } from '../option-values.ts';
 import { done, EXIT, type Outcome } from '../outcome.ts';
 import type { CommandLine, Invocation, OptionsOf, Subcommand } from '../register.ts';
 import { lineList, type Paint, section } from '../terminal.ts';
 import { POLL_MS } from './group-add.ts';
 
-export const FILES_WAIT_SECONDS = 30;
+export const FILES_WAIT_MS = 30_000;
 
 const alignCommand = () =>
   new Command('align')
@@ -29,11 +30,11 @@ const alignCommand = () =>
     .option('--replica <id>', 'change only this server, for example to set its replica-priority')
     .option('--unsafe', "accept a maxmemory below the size of the master's data")
     .option('--plan', 'only show what would change on each server')
-    .option(
-      '--wait-seconds <seconds>',
-      'the maximum time to wait until the slaves have rewritten their configuration files',
-      readCount(1),
-      FILES_WAIT_SECONDS,
+    .addOption(
+      maxWaitOption(
+        FILES_WAIT_MS,
+        'the maximum time to wait until the slaves have rewritten their configuration files',
+      ),
     );
 
 type Options = OptionsOf<typeof alignCommand>;
@@ -72,10 +73,10 @@ const isMember = ({ role }: GroupReplica): boolean => role === 'syncSetMember';
  * Polls until every sync set member has rewritten its configuration file, or the wait times out. Returns the servers
  * whose files are still pending, or null if no node answered.
  */
-async function awaitFiles({ client, cluster }: Invocation, group: string, waitSeconds: number) {
+async function awaitFiles({ client, cluster }: Invocation, group: string, maxWaitMs: number) {
   let pending: GroupReplica[] | null = null;
   const look = () => client.call('groupGet', { parameters: { group }, query: { cluster } });
-  for await (const answer of follow(look, { everyMs: POLL_MS, forMs: waitSeconds * 1_000 })) {
+  for await (const answer of follow(look, { everyMs: POLL_MS, forMs: maxWaitMs })) {
     pending = answer.ok ? answer.value.replicas.filter(({ alignmentPending }) => alignmentPending) : null;
     if (pending?.some(isMember) === false) break;
   }
@@ -111,12 +112,12 @@ export async function alignGroup(
   );
   const pending = await progress.during(
     "waiting for the slaves' files",
-    awaitFiles(invocation, group, options.waitSeconds),
+    awaitFiles(invocation, group, options.maxWait),
   );
   const files = lineList((pending ?? []).map(({ id, role }) => `${id}: ${FILE_FOLLOWS[role]}`));
   const shown = `aligned ${subject}\n${planText(paint, 'CHANGED', plan)}${section(paint, 'FILES TO FOLLOW', files)}`;
   const json = { plan, committed, pending: pending?.map(({ id }) => id) ?? null };
   if (pending?.some(isMember) === false) return done(json, shown);
-  const text = `pollux: not all slaves wrote their files within ${options.waitSeconds} s; pollux keeps trying\n  next: '${commandLine('group show', [group], { cluster })}' shows the group's alerts`;
+  const text = `pollux: not all slaves wrote their files within ${options.maxWait / 1_000} s; pollux keeps trying\n  next: '${commandLine('group show', [group], { cluster })}' shows the group's alerts`;
   return { exit: EXIT.outcomeUnknown, json, shown, text };
 }

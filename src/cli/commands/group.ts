@@ -3,10 +3,10 @@
 import { Command } from 'commander';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { orFail } from '../ask.ts';
+import { maxWaitOption } from '../duration-options.ts';
 import { forGroups, hasLabels, labelOption, SCOPES } from '../group-selection.ts';
 import { SETTING_FLAGS, settingRows, settingsIn, withSettings } from '../group-settings.ts';
 import { listGroups } from '../lists.ts';
-import { readCount } from '../option-values.ts';
 import { done, failed } from '../outcome.ts';
 import { type Subcommand, subcommands } from '../register.ts';
 import { groupTable } from '../words.ts';
@@ -81,12 +81,7 @@ const groupTake: Subcommand = (register) =>
       .addOption(alignOption())
       .option('--plan', 'only show what would change on each server, and which failures the layout survives')
       .option('--no-wait', 'do not wait until the group is active')
-      .option(
-        '--wait-seconds <seconds>',
-        'the maximum time to wait until the group is active',
-        readCount(1),
-        60,
-      ),
+      .addOption(maxWaitOption(60_000, 'the maximum time to wait until the group is active')),
     async (invocation, { positionals: [name], options }) => {
       const { ask, client, cluster } = invocation;
       const { preferredMaster = null, plan = false, ...waiting } = options;

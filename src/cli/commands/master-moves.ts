@@ -10,8 +10,8 @@ import type { HistoryRecordAnswer } from '../../contract/history.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
 import { follow, orFail } from '../ask.ts';
+import { maxWaitOption } from '../duration-options.ts';
 import { forGroups, SCOPES } from '../group-selection.ts';
-import { readCount } from '../option-values.ts';
 import { done, EXIT, neverShown, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation } from '../register.ts';
 import { facts } from '../terminal.ts';
@@ -24,7 +24,7 @@ const ASK_PROGRESS_MS = 700;
 
 type StartedMove = { readonly recordId: string; readonly epoch: number };
 
-type Following = { readonly wait: boolean; readonly waitSeconds: number };
+type Following = { readonly wait: boolean; readonly maxWait: number };
 
 /**
  * Follows the move to its end by its history record, and prints each step once it is committed. Without `wait` it only
@@ -33,9 +33,9 @@ type Following = { readonly wait: boolean; readonly waitSeconds: number };
 async function followMove(
   invocation: Invocation,
   started: StartedMove,
-  { wait, waitSeconds }: Following,
+  { wait, maxWait: maxWaitMs }: Following,
 ): Promise<Outcome> {
-  if (wait) return followToTheEnd(invocation, started, waitSeconds * 1_000);
+  if (wait) return followToTheEnd(invocation, started, maxWaitMs);
   const { recordId, epoch } = started;
   const text = `move ${recordId} to epoch ${epoch} is under way; '${commandLine('history show', [recordId])}' follows it`;
   return done(started, text);
@@ -141,12 +141,7 @@ export const failover: Complete = (command, register) =>
       .option('--plan', 'only show what each server holds, and what promoting it would lose')
       .option('--reason <text>', 'the reason for the failover, which is kept in the history')
       .option('--no-wait', 'return as soon as the move has started')
-      .option(
-        '--wait-seconds <seconds>',
-        'the maximum time that this command waits; after that time, the tier continues the work by itself',
-        readCount(1),
-        60,
-      ),
+      .addOption(maxWaitOption(60_000)),
     async (invocation, { positionals: [group], options }) => {
       const { ask, client, cluster, progress } = invocation;
       const { to, unsafe = false, plan = false, reason, ...following } = options;
@@ -199,12 +194,7 @@ export const switchover: Complete = (command, register) =>
       .option('--to <replica>', 'the slave that becomes the master (default: pollux chooses)')
       .option('--plan', 'only show what would happen')
       .option('--no-wait', 'return as soon as the move has started')
-      .option(
-        '--wait-seconds <seconds>',
-        'the maximum time that this command waits; after that time, the tier continues the work by itself',
-        readCount(1),
-        60,
-      ),
+      .addOption(maxWaitOption(60_000)),
     async (invocation, { positionals: [group], options }) => {
       const { client, cluster, progress } = invocation;
       const { to, plan = false, ...following } = options;

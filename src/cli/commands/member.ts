@@ -9,6 +9,7 @@ import { messageOf } from '../../core/primitives/error-message.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
 import { follow, orFail } from '../ask.ts';
 import { usage } from '../connection.ts';
+import { optionalMaxWait } from '../duration-options.ts';
 import {
   changeForJoining,
   type EditedFile,
@@ -16,7 +17,7 @@ import {
   openNodeFile,
   saveNodeFile,
 } from '../node-file.ts';
-import { readNodeUrl, readSeconds } from '../option-values.ts';
+import { readNodeUrl } from '../option-values.ts';
 import { done, failed, type Outcome } from '../outcome.ts';
 import { type Invocation, type OptionsOf, type Subcommand, subcommands } from '../register.ts';
 import { lineList, type Paint, table } from '../terminal.ts';
@@ -160,22 +161,22 @@ async function joinOutcome(
   invocation: Invocation,
   name: string,
   answer: MemberChangeAnswer,
-  { wait: waitSeconds, file }: { readonly wait?: number | undefined; readonly file: EditedFile | null },
+  { maxWait: maxWaitMs, file }: { readonly maxWait?: number | undefined; readonly file: EditedFile | null },
 ): Promise<Outcome> {
   const { paint, progress, interruption } = invocation;
   const outcome = changeOutcome(paint, answer, await prepareMachine(name, answer, file));
-  if (waitSeconds === undefined || answer.index === null) return outcome;
+  if (maxWaitMs === undefined || answer.index === null) return outcome;
   for (const line of outcome.text.split('\n')) progress.note(line);
   interruption.say(`${name} is a learner, and votes once it has started and caught up`);
   const votes = await progress.during(
     `waiting until ${name} votes`,
-    awaitVote(invocation, name, answer.index, waitSeconds * 1_000),
+    awaitVote(invocation, name, answer.index, maxWaitMs),
   );
   return votes
     ? done(answer, `${name} has caught up, and votes`)
     : failed(
         'outcomeUnknown',
-        `${name} does not vote after ${waitSeconds} s; it is still a learner, and its log says what it waits for`,
+        `${name} does not vote after ${maxWaitMs / 1_000} s; it is still a learner, and its log says what it waits for`,
       );
 }
 
@@ -204,10 +205,10 @@ const configOption = () =>
     "a copy of any node's configuration file, which is rewritten for the new machine",
   );
 const waitOption = () =>
-  new Option(
+  optionalMaxWait(
+    'wait up to this long until the node has started, caught up and become a voter (default: do not wait)',
     '--wait <seconds>',
-    'wait up to this many seconds until the node has started, caught up and become a voter',
-  ).argParser(readSeconds);
+  );
 
 const termsOf = ({ plan, allowOneSite }: Terms) => ({
   plan: plan === true,

@@ -7,14 +7,15 @@ import { Command, Option } from 'commander';
 import type { UserPasswords } from '../../contract/passwords.ts';
 import type { Committed } from '../../contract/scalars.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
-import { counted, durationText } from '../../core/primitives/figure-text.ts';
+import { counted } from '../../core/primitives/figure-text.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
 import { follow, orFail } from '../ask.ts';
 import { usage } from '../connection.ts';
+import { durationWord, maxWaitOption } from '../duration-options.ts';
 import { isSelecting, SCOPES, selectedGroups, withSelection } from '../group-selection.ts';
 import { listGroups } from '../lists.ts';
-import { readDuration, readSeconds } from '../option-values.ts';
+import { readDuration } from '../option-values.ts';
 import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
 import { readPassword } from '../password-source.ts';
 import {
@@ -51,12 +52,7 @@ const orderCommand = (name: string, description: string) =>
       'default',
     )
     .option('--no-wait', 'do not wait until the servers have applied the change')
-    .option(
-      '--wait-seconds <seconds>',
-      'the maximum time to wait until the servers have applied the change',
-      readSeconds,
-      60,
-    );
+    .addOption(maxWaitOption(60_000, 'the maximum time to wait until the servers have applied the change'));
 
 async function groupsOf(
   invocation: Invocation,
@@ -138,7 +134,7 @@ async function order(
   send: (target: Target) => Promise<AdminAnswer<Committed>>,
 ): Promise<Outcome> {
   const { progress } = invocation;
-  const { user, wait, waitSeconds } = line.options;
+  const { user, wait, maxWait: maxWaitMs } = line.options;
   const groups = orFail(await progress.during('asking for the groups', groupsOf(invocation, line)));
   const committed: string[] = [];
   const committedText = (): string => `the change is committed for ${committed.join(', ')}`;
@@ -157,7 +153,7 @@ async function order(
   }
   if (!wait)
     return done({ committed }, `${committedText()}; 'pollux group password list GROUP' shows how far it is`);
-  const deadlineMs = performance.now() + waitSeconds * 1_000;
+  const deadlineMs = performance.now() + maxWaitMs;
   const shown: (UserPasswords & { readonly group: string })[] = [];
   const late: string[] = [];
   for (const group of committed) {
@@ -170,7 +166,7 @@ async function order(
   }
   const text = lineList([...shown.flatMap((one) => groupLines(invocation, one.group, one)), NODES_HINT]);
   if (late.length === 0) return done({ committed, groups: shown }, text);
-  const why = `not all servers of ${late.join(', ')} have the change after ${waitSeconds} s. It goes on by itself; 'pollux status' says what holds it up`;
+  const why = `not all servers of ${late.join(', ')} have the change after ${maxWaitMs / 1_000} s. It goes on by itself; 'pollux status' says what holds it up`;
   return { ...failed('outcomeUnknown', why), shown: text };
 }
 
@@ -192,7 +188,7 @@ const passwordChange: Subcommand = (register) =>
           'how long old passwords stay valid, such as 30m or 7d; 0 revokes them at once',
         )
           .argParser((text) => (/^0[smhd]?$/.test(text) ? 0 : readDuration(text)))
-          .default(LIMITS.defaultKeepOldMs, durationText(LIMITS.defaultKeepOldMs)),
+          .default(LIMITS.defaultKeepOldMs, durationWord(LIMITS.defaultKeepOldMs)),
       ),
     async (invocation, line) => {
       const { user, keepOld: keepOldMs } = line.options;

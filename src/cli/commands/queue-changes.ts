@@ -9,8 +9,9 @@ import { countsOn, groupsOf, isSameLayout, layoutText } from '../../core/primiti
 import type { AdminRequest } from '../../sdk/admin-client.ts';
 import { withFileLines } from '../applications/file-lines.ts';
 import { follow, isRefusedWith, orFail } from '../ask.ts';
+import { maxWaitOption } from '../duration-options.ts';
 import { listTopics } from '../lists.ts';
-import { collect, readCount } from '../option-values.ts';
+import { collect } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, NOT_CONFIRMED, type Outcome } from '../outcome.ts';
 import { extend, type Invocation, type Subcommand } from '../register.ts';
 import { facts, lineList, NO_PROGRESS, type Paint, section, table } from '../terminal.ts';
@@ -21,7 +22,7 @@ const POLL_MS = 500;
 /** A line of progress is repeated this often, with a fresh count of messages. */
 const REPEAT_MS = 5_000;
 
-export type ChangeOptions = { readonly plan?: true; readonly wait: boolean; readonly waitSeconds: number };
+export type ChangeOptions = { readonly plan?: true; readonly wait: boolean; readonly maxWait: number };
 type FollowOptions = ChangeOptions & { readonly isAbort?: true };
 type QueueRequest = Omit<NonNullable<AdminRequest<'queueChangeBegin'>['body']>, 'plan'>;
 type Goal = Pick<QueueChangePlan, 'topic' | 'to'>;
@@ -29,12 +30,7 @@ type Goal = Pick<QueueChangePlan, 'topic' | 'to'>;
 const withWaiting = (command: Command) =>
   command
     .option('--no-wait', 'do not wait until the change of queues is complete')
-    .option(
-      '--wait-seconds <seconds>',
-      'the maximum time that this command waits; after that time, the tier continues the work by itself',
-      readCount(1),
-      3_600,
-    );
+    .addOption(maxWaitOption(3_600_000));
 
 export const withChangeOptions = (command: Command) =>
   extend(command.option('--plan', 'only show how the queues would change'), withWaiting);
@@ -125,7 +121,7 @@ async function awaitAll(
     : `the change goes on in the tier; ${follows}, and '${commandLine('topic abort', [name], { cluster })}' takes it back`;
   if (!options.wait) return done(json, goesOn);
   interruption.say(goesOn);
-  const deadlineMs = performance.now() + options.waitSeconds * 1_000;
+  const deadlineMs = performance.now() + options.maxWait;
   for (const goal of goals) {
     const failure = await followOne(invocation, goal, deadlineMs);
     if (failure !== null) return failure;

@@ -3,7 +3,7 @@
  * rotation is a drill that evacuates each IDC in turn, and moves its masters back.
  */
 
-import { Argument, Command, Option } from 'commander';
+import { Argument, Command } from 'commander';
 import type { DrillReport } from '../../contract/drill-reports.ts';
 import type { RotationPlanAnswer, RotationRequest } from '../../contract/rotations.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
@@ -11,7 +11,8 @@ import { counted, durationText } from '../../core/primitives/figure-text.ts';
 import { GUARD_DEFAULTS, ROTATION_DEFAULTS } from '../../core/primitives/limits.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
 import { groupName, isMeasured, KIND_NAMES, placeText, stepName, termsFacts } from '../../reports/content.ts';
-import { readCount, readDuration, readSeconds, readSize } from '../option-values.ts';
+import { durationWord, optionalMaxWait } from '../duration-options.ts';
+import { readCount, readDuration, readSize } from '../option-values.ts';
 import { done, EXIT, type Outcome } from '../outcome.ts';
 import { extend, type Invocation, type OptionsOf, type Subcommand } from '../register.ts';
 import { followRotation, hasSucceeded } from '../rotation-watch.ts';
@@ -23,7 +24,7 @@ export type TermOptions = OptionsOf<typeof withTermOptions>;
 const readSpan = (text: string): number => (/^0+ ?[a-z]*$/i.test(text.trim()) ? 0 : readDuration(text));
 const orNever = (read: (text: string) => number) => (text: string) =>
   /^(never|off)$/i.test(text) ? 'never' : read(text);
-const usually = (durationMs: number): string => `(default: ${durationText(durationMs).replace('.0 ', ' ')})`;
+const usually = (durationMs: number): string => `(default: ${durationWord(durationMs)})`;
 
 export const idcsArgument = () =>
   new Argument('[idcs...]', 'the IDCs to evacuate, in this order (default: all, sorted by name)');
@@ -138,10 +139,9 @@ const withWaitOptions = (command: Command) =>
   command
     .option('--no-wait', 'do not wait until the work is complete')
     .addOption(
-      new Option(
-        '--wait-seconds <seconds>',
+      optionalMaxWait(
         'the maximum time that this command waits; after that time, the tier continues the rotation by itself (default: no limit)',
-      ).argParser(readSeconds),
+      ),
     );
 
 const ROTATION_HELP = `
@@ -179,7 +179,7 @@ export const beginRotation: Subcommand = (register) =>
           `rotation ${id} is under way; '${commandLine('drill show', [id], { follow: true })}' follows it`,
         );
       return followRotation(invocation, id, {
-        waitSeconds: options.waitSeconds,
+        maxWaitMs: options.maxWait,
         isAsAsked: hasSucceeded,
         json: { started },
       });
@@ -246,7 +246,7 @@ export const abortRotation: Subcommand = (register) =>
         .option('--stay', 'leave the masters where they are now'),
       withWaitOptions,
     ),
-    (invocation, { positionals: [named], options: { reason, stay = false, wait, waitSeconds } }) =>
+    (invocation, { positionals: [named], options: { reason, stay = false, wait, maxWait } }) =>
       onRotation(invocation, named, async (id) => {
         const committed = await invocation.ask('aborting', 'rotationAbort', {
           parameters: { id },
@@ -259,6 +259,6 @@ export const abortRotation: Subcommand = (register) =>
           );
         const isAsAsked = ({ groups }: DrillReport): boolean =>
           stay || groups.every(({ began, ended }) => ended?.site === began.site);
-        return followRotation(invocation, id, { waitSeconds, isAsAsked, json: { committed } });
+        return followRotation(invocation, id, { maxWaitMs: maxWait, isAsAsked, json: { committed } });
       }),
   );

@@ -8,12 +8,20 @@ import { Command, CommanderError, Option } from 'commander';
 import { type Document, isMap, isSeq } from 'yaml';
 import { messageOf } from '../../core/primitives/error-message.ts';
 import { usage } from '../connection.ts';
+import { readDurationIn, readUnits } from '../duration-options.ts';
+import { formerly } from '../former-options.ts';
 import { openNodeFile, saveNodeFile } from '../node-file.ts';
-import { collect, readCount } from '../option-values.ts';
+import { collect } from '../option-values.ts';
 import { done, type Outcome } from '../outcome.ts';
 import { type Subcommand, subcommands } from '../register.ts';
 import { createAuthority, readAuthority } from '../security/authority.ts';
-import { AUTHORITY_FILES, CERTIFICATE_DAYS, DEFAULT_TIER_FOLDER } from '../security/files.ts';
+import {
+  AUTHORITY_DAYS,
+  AUTHORITY_FILES,
+  CERTIFICATE_DAYS,
+  DAY_MS,
+  DEFAULT_TIER_FOLDER,
+} from '../security/files.ts';
 import { certifyNode } from '../security/node-certificate.ts';
 import { lineList } from '../terminal.ts';
 import { enforceGrants } from './enforce-grants.ts';
@@ -56,6 +64,15 @@ const authority: Subcommand = (register) =>
     },
   );
 
+const validForOption = () =>
+  formerly(
+    '--days <count>',
+    new Option('--valid-for <duration>', 'how long the certificate is valid')
+      .argParser(readDurationIn(DAY_MS, AUTHORITY_DAYS * DAY_MS))
+      .default(CERTIFICATE_DAYS * DAY_MS, `${CERTIFICATE_DAYS}d`),
+    readUnits(DAY_MS, 1),
+  );
+
 const certificate: Subcommand = (register) =>
   register(
     withConfig(
@@ -72,18 +89,14 @@ const certificate: Subcommand = (register) =>
         'an additional host name or address to put into the certificate, repeatable',
         collect(readHost),
       )
-      .option(
-        '--days <count>',
-        `how long the certificate is valid (default: ${CERTIFICATE_DAYS})`,
-        readCount(1),
-      ),
+      .addOption(validForOption()),
     async (_invocation, { options }) => {
       const file = await about('--config', () => openNodeFile(options.config));
       const signer = await about(
         `--authority: ${options.authority} holds no authority; 'pollux secure authority' makes one`,
         () => readAuthority(options.authority),
       );
-      const terms = { hosts: options.host ?? [], days: options.days, keepsNames: true };
+      const terms = { hosts: options.host ?? [], days: options.validFor / DAY_MS, keepsNames: true };
       const issued = await about('--config', () => certifyNode(file, signer, terms));
       if (!issued.isRenewal) await about('--config', () => saveNodeFile(file));
       const lines = [

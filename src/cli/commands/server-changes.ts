@@ -13,7 +13,8 @@ import type { AdminAnswer } from '../../sdk/admin-client.ts';
 import { accessField, type LoginOptions, readLogin, withLoginOptions } from '../access-options.ts';
 import { follow, isRefusedWith, orFail } from '../ask.ts';
 import { usage } from '../connection.ts';
-import { readCount, readReplica } from '../option-values.ts';
+import { maxWaitOption } from '../duration-options.ts';
+import { readReplica } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
 import { extend, type Invocation, type Subcommand } from '../register.ts';
 import { facts, lineList, type Paint, section } from '../terminal.ts';
@@ -22,7 +23,7 @@ import { changeLines, findingLines, POLL_MS, serverTable, survivalTable, type Wa
 /** A progress line in which only numbers have changed is printed at most once per this interval. */
 const REPEAT_MS = 2_000;
 /** A new server may have to copy many gigabytes. */
-export const CHANGE_WAIT_SECONDS = 3_600;
+export const CHANGE_WAIT_MS = 3_600_000;
 
 type Options = Waiting &
   LoginOptions & { readonly plan?: true; readonly alignSettings?: true; readonly forget?: true };
@@ -99,7 +100,7 @@ async function awaitChange(
   { client, cluster, progress }: Invocation,
   name: string,
   goals: readonly Goal[],
-  waitSeconds: number,
+  maxWaitMs: number,
 ): Promise<Outcome> {
   const said = new Map<string, { readonly line: string; readonly atMs: number }>();
   const say = (line: string): void => {
@@ -110,7 +111,7 @@ async function awaitChange(
     progress.note(line);
   };
   const look = () => client.call('groupGet', { parameters: { group: name }, query: { cluster } });
-  for await (const answer of follow(look, { everyMs: POLL_MS, forMs: waitSeconds * 1_000 })) {
+  for await (const answer of follow(look, { everyMs: POLL_MS, forMs: maxWaitMs })) {
     if (!answer.ok && isRefusedWith(answer.failure, 'unknownGroup')) return failureOutcome(answer.failure);
     if (!answer.ok || answer.value.stale) continue;
     const outcome = outcomeOf(answer.value, goals);
@@ -124,7 +125,7 @@ async function awaitChange(
   }
   return failed(
     'outcomeUnknown',
-    `the change was not over after ${waitSeconds} s; it goes on by itself\n  next: '${commandLine('group show', [name], { cluster })}' says what it waits for`,
+    `the change was not over after ${maxWaitMs / 1_000} s; it goes on by itself\n  next: '${commandLine('group show', [name], { cluster })}' says what it waits for`,
   );
 }
 
@@ -161,7 +162,7 @@ async function carryOut(
   const show = commandFor({ cluster, name: group }, 'group show');
   invocation.interruption.say(`the change of ${group} goes on in the tier; '${show}' follows it`);
   progress.note(goesOn);
-  return progress.during('waiting for its end', awaitChange(invocation, group, goals, options.waitSeconds));
+  return progress.during('waiting for its end', awaitChange(invocation, group, goals, options.maxWait));
 }
 
 const changeCommand = (name: string, description: string) =>
@@ -170,12 +171,7 @@ const changeCommand = (name: string, description: string) =>
     .argument('<group>', 'the name of the broker group')
     .option('--plan', 'only show what would happen')
     .option('--no-wait', 'do not wait until the work is complete')
-    .option(
-      '--wait-seconds <seconds>',
-      'the maximum time that this command waits; after that time, the tier continues the work by itself',
-      readCount(1),
-      CHANGE_WAIT_SECONDS,
-    );
+    .addOption(maxWaitOption(CHANGE_WAIT_MS));
 
 const newServerArgument = () =>
   new Argument(

@@ -16,9 +16,12 @@ import type {
 } from '../../contract/drills.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
+import { LIMITS } from '../../core/primitives/limits.ts';
 import { firstNames } from '../../core/primitives/lists.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
 import { follow } from '../ask.ts';
+import { durationWord, maxWaitOption, readDurationIn, readUnits } from '../duration-options.ts';
+import { formerly } from '../former-options.ts';
 import { readCount } from '../option-values.ts';
 import { done, EXIT, failed, neverShown, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation, OptionsOf } from '../register.ts';
@@ -162,7 +165,7 @@ export const drillLine = (paint: Paint, drill: DrillSummary): string =>
 
 const POLL_MS = 200;
 
-type Following = { readonly wait: boolean; readonly waitSeconds: number };
+type Following = { readonly wait: boolean; readonly maxWait: number };
 
 type Started = { readonly kind: 'drillStarted'; readonly drillId: string };
 
@@ -174,7 +177,7 @@ export async function followDrill(
   invocation: Invocation,
   started: Started,
   subject: Pick<DrillSummary, 'kind' | 'idc'>,
-  { wait, waitSeconds }: Following,
+  { wait, maxWait: maxWaitMs }: Following,
 ): Promise<Outcome> {
   const { drillId } = started;
   const how = `'${commandLine('drill show', [drillId])}' follows it`;
@@ -186,13 +189,13 @@ export async function followDrill(
   invocation.progress.note(`drill ${drillId} goes on if you leave; ${how}, and --abort ends it`);
   const { drill, lastFailure } = await invocation.progress.during(
     'waiting for the end of the drill',
-    lastSeen(invocation, drillId, waitSeconds * 1_000),
+    lastSeen(invocation, drillId, maxWaitMs),
   );
   if (drill === null || drill.outcome === 'running') {
     const message =
       drill === null
-        ? neverShown(`drill ${drillId}`, waitSeconds, lastFailure)
-        : `drill ${drillId} was still running after ${waitSeconds} s; it goes on by itself`;
+        ? neverShown(`drill ${drillId}`, maxWaitMs / 1_000, lastFailure)
+        : `drill ${drillId} was still running after ${maxWaitMs / 1_000} s; it goes on by itself`;
     return {
       exit: EXIT.outcomeUnknown,
       json: { error: { code: 'outcomeUnknown', message }, started, drill },
@@ -301,12 +304,7 @@ export const evacuate: Complete = (command, register) =>
         1,
       )
       .option('--no-wait', 'do not wait until the work is complete')
-      .option(
-        '--wait-seconds <seconds>',
-        'the maximum time that this command waits; after that time, the tier continues the work by itself',
-        readCount(1),
-        3_600,
-      ),
+      .addOption(maxWaitOption(3_600_000)),
     async (invocation, { positionals: [idc], options }) => {
       const { plan = false, abort, parallel, resyncs, ...following } = options;
       if (abort) return abortDrill(invocation, idc);
@@ -318,6 +316,20 @@ export const evacuate: Complete = (command, register) =>
 const BELONGING = `
 A master belongs in the IDC that it was evacuated from, or else in the one that 'pollux idc return-rule' prefers.
 Groups that you name are moved regardless of their rule.`;
+
+const HEALTHY_MS = 10_000;
+
+const healthyOption = () =>
+  formerly(
+    '--healthy-seconds <seconds>',
+    new Option(
+      '--healthy <duration>',
+      "how long a group's servers in the IDC must be healthy before its master returns",
+    )
+      .argParser(readDurationIn(0, LIMITS.returnAfterMs))
+      .default(HEALTHY_MS, durationWord(HEALTHY_MS)),
+    readUnits(1_000, 0),
+  );
 
 export const returnTo: Complete = (command, register) =>
   register(
@@ -350,22 +362,12 @@ export const returnTo: Complete = (command, register) =>
         readCount(1),
         1,
       )
-      .option(
-        '--healthy-seconds <seconds>',
-        "how long a group's servers in the IDC must be healthy before its master returns",
-        readCount(0),
-        10,
-      )
+      .addOption(healthyOption())
       .option('--no-wait', 'do not wait until the work is complete')
-      .option(
-        '--wait-seconds <seconds>',
-        'the maximum time that this command waits; after that time, the tier continues the work by itself',
-        readCount(1),
-        3_600,
-      )
+      .addOption(maxWaitOption(3_600_000))
       .addHelpText('after', BELONGING),
     async (invocation, { positionals: [idc, named], options }) => {
-      const { plan = false, abort, moves, parallel, resyncs, healthySeconds, ...following } = options;
+      const { plan = false, abort, moves, parallel, resyncs, healthy, ...following } = options;
       if (abort) return abortDrill(invocation, idc);
       const belonging = moves && named.length === 0;
       const request = {
@@ -374,7 +376,7 @@ export const returnTo: Complete = (command, register) =>
         plan,
         parallel,
         resyncs,
-        healthyMs: healthySeconds * 1_000,
+        healthyMs: healthy,
         ...(belonging ? {} : { groups: moves ? [...named] : [] }),
       } as const;
       return beginDrill(invocation, request, following);
@@ -395,12 +397,16 @@ const ruleCommand = (command: Command) =>
       new Option('--prefer <idc>', 'the IDC in which masters should run').conflicts(['remove', 'list']),
     )
     .addOption(
-      new Option(
+      formerly(
         '--after-seconds <seconds>',
-        'move masters back automatically once the preferred IDC has been healthy for this long',
-      )
-        .argParser(readCount(1))
-        .conflicts(['remove', 'list']),
+        new Option(
+          '--after <duration>',
+          'move masters back automatically once the preferred IDC has been healthy for this long, such as 10m',
+        )
+          .argParser(readDurationIn(LIMITS.returnAfterAtLeastMs, LIMITS.returnAfterMs))
+          .conflicts(['remove', 'list']),
+        readUnits(1_000, 1),
+      ),
     )
     .addOption(new Option('--remove', 'remove the rule').conflicts('list'))
     .option('--list', 'only list the rules');
@@ -409,13 +415,13 @@ type RuleOptions = OptionsOf<typeof ruleCommand>;
 
 export const returnRule: Complete = (command, register) =>
   register(ruleCommand(command), async (invocation, { options }) => {
-    const { list, remove, prefer, afterSeconds } = options;
+    const { list, remove, prefer, after = null } = options;
     if (list) return listRules(invocation);
     const scope = scopeOf(options);
     if (scope === null) return failed('usage', 'name the scope: --all, --group GROUP or --list');
     if (remove) return removeRule(invocation, scope);
     if (prefer === undefined) return failed('usage', 'name the change: --prefer IDC or --remove');
-    return setRule(invocation, scope, prefer, afterSeconds);
+    return setRule(invocation, scope, prefer, after);
   });
 
 function scopeOf({ all, group }: RuleOptions): ReturnRuleScope | null {
@@ -440,9 +446,8 @@ async function setRule(
   { ask, cluster }: Invocation,
   scope: ReturnRuleScope,
   preferredIdc: string,
-  afterSeconds: number | undefined,
+  returnAfterMs: number | null,
 ): Promise<Outcome> {
-  const returnAfterMs = afterSeconds === undefined ? null : afterSeconds * 1_000;
   const answer = await ask('setting the rule', 'returnRuleSet', {
     query: { cluster },
     body: { scope, preferredIdc, returnAfterMs },

@@ -12,6 +12,7 @@ import type { AdminAnswer } from '../../sdk/admin-client.ts';
 import { withFileLines } from '../applications/file-lines.ts';
 import { isRefusedWith, orFail } from '../ask.ts';
 import { withDetails } from '../details.ts';
+import { durationWord } from '../duration-options.ts';
 import { listTopics } from '../lists.ts';
 import { collect, readDuration, readPair, readSize, readTopicQueues } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
@@ -42,7 +43,7 @@ const withRetention = (command: Command) =>
   command
     .option(
       '--keep-acknowledged <duration>',
-      `keep acknowledged messages until they are this old, such as 0, 2h or forever (default: ${exactDurationText(LIMITS.defaultKeepAcknowledgedMs)})`,
+      `keep acknowledged messages until they are this old, such as 0, 2h or forever (default: ${durationWord(LIMITS.defaultKeepAcknowledgedMs)})`,
       orUnset(readKeepTime),
     )
     .option(

@@ -3,13 +3,13 @@ import { isDeepStrictEqual } from 'node:util';
 import type { GroupDetail, GroupReplica, ReplicaDeclaration } from '../../contract/groups.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
-import { addServer, CHANGE_WAIT_SECONDS, orderServer } from '../commands/server-changes.ts';
+import { addServer, CHANGE_WAIT_MS, orderServer } from '../commands/server-changes.ts';
 import { failureText } from '../outcome.ts';
 import type { Invocation } from '../register.ts';
 import type { Claims } from './claims.ts';
 import { findingText, onlyProblems, type Step, type Steps, warningLines } from './plan.ts';
 
-const WAITING = { wait: true, waitSeconds: CHANGE_WAIT_SECONDS } as const;
+const WAITING = { wait: true, maxWait: CHANGE_WAIT_MS } as const;
 
 export const placeOf = ({ endpoints, site }: ReplicaDeclaration): string => `${endpoints.client}@${site}`;
 

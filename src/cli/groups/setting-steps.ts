@@ -1,6 +1,6 @@
 /** The step that gives all servers of a group the Redis settings of the file, as `pollux group align --set` does. */
 import type { AlignmentPlanAnswer } from '../../contract/alignment.ts';
-import { alignGroup, askToAlign, FILES_WAIT_SECONDS } from '../commands/group-align.ts';
+import { alignGroup, askToAlign, FILES_WAIT_MS } from '../commands/group-align.ts';
 import { failureText } from '../outcome.ts';
 import type { Invocation } from '../register.ts';
 import { NO_STEPS, onlyProblems, type Step, type Steps } from './plan.ts';
@@ -18,7 +18,7 @@ export const settingStep = (
   run: () =>
     alignGroup(invocation, {
       positionals: [group],
-      options: { set: Object.entries(wanted), waitSeconds: FILES_WAIT_SECONDS },
+      options: { set: Object.entries(wanted), maxWait: FILES_WAIT_MS },
     }),
 });
 

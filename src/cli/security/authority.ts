@@ -7,14 +7,12 @@ import { isIP } from 'node:net';
 import { join } from 'node:path';
 import * as x509 from '@peculiar/x509';
 import { decodeText } from '../../core/primitives/saved-text.ts';
-import { AUTHORITY_FILES, CERTIFICATE_DAYS } from './files.ts';
+import { AUTHORITY_DAYS, AUTHORITY_FILES, CERTIFICATE_DAYS, DAY_MS } from './files.ts';
 
 /** A certificate and its private key, both in PEM format. */
 export type KeyPair = { readonly certificate: string; readonly key: string };
 
 const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const;
-const DAY_MS = 86_400_000;
-const AUTHORITY_DAYS = 3_650;
 /** A certificate is valid from this long before it was made, because the clock of its host may be behind. */
 const BACKDATED_MS = 3_600_000;
 

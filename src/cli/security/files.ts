@@ -11,6 +11,8 @@ export const MQADMIN = {
 
 /** The longest lifetime that Apple's systems accept for a server's certificate. */
 export const CERTIFICATE_DAYS = 820;
+export const AUTHORITY_DAYS = 3_650;
+export const DAY_MS = 86_400_000;
 
 /** The files of a node's section `tls`, relative to its configuration file. */
 export const tlsFilesOf = (node: string) => ({

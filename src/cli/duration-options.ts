@@ -1,0 +1,88 @@
+/** Durations in options, such as `10s` or `2m`, within a range; and the options for them that commands share. */
+import { InvalidArgumentError, Option } from 'commander';
+import { LIMITS } from '../core/primitives/limits.ts';
+import { exactDuration, parseDurationMs } from '../core/primitives/quantities.ts';
+import { formerly } from './former-options.ts';
+import { readCount } from './option-values.ts';
+
+const PLAIN_DURATION = /^(?:0|(?:\d{1,12}(?:ms|s|m|h|d|w|y))+)$/;
+const BARE_NUMBER = /^\d+$/;
+/** Node.js fires a timer longer than 2^31 - 1 milliseconds, which is almost 25 days, after 1 millisecond. */
+const LONGEST_TIMER_MS = 2 ** 31 - 1;
+const LONGEST_WAIT_MS = 24 * 86_400_000;
+
+/** Formats a duration as it is typed. */
+export const durationWord = (durationMs: number): string =>
+  durationMs === 0 ? '0s' : exactDuration(durationMs);
+
+function adviceFor(text: string): string {
+  if (BARE_NUMBER.test(text)) return `The number needs a unit, such as ${text}ms, ${text}s or ${text}m.`;
+  const meantMs = parseDurationMs(text);
+  if (Number.isSafeInteger(meantMs)) return `Write it as ${durationWord(meantMs)}.`;
+  return 'Write a whole number and its unit, such as 500ms, 10s, 2m, 1h or 7d.';
+}
+
+/** Returns a parser of a duration in this range, into milliseconds. */
+export const readDurationIn =
+  (shortestMs: number, longestMs: number) =>
+  (text: string): number => {
+    if (!PLAIN_DURATION.test(text)) throw new InvalidArgumentError(adviceFor(text));
+    const durationMs = text === '0' ? 0 : parseDurationMs(text);
+    if (durationMs < shortestMs || durationMs > longestMs)
+      throw new InvalidArgumentError(
+        `It has to be between ${durationWord(shortestMs)} and ${durationWord(longestMs)}.`,
+      );
+    return durationMs;
+  };
+
+/** Returns a parser for a former option with a unit in its name. It turns a count of that unit into milliseconds. */
+export const readUnits =
+  (unitMs: number, minimum: number) =>
+  (text: string): number =>
+    readCount(minimum)(text) * unitMs;
+
+const readWait = readDurationIn(1, LONGEST_WAIT_MS);
+
+/** Parses `--timeout` into milliseconds. Earlier releases took a bare number of seconds, which still works. */
+export function readTimeout(text: string): number {
+  if (!BARE_NUMBER.test(text)) return readWait(text);
+  const timeoutMs = Number(text) * 1_000;
+  // A number out of range gets the message of the current form.
+  return timeoutMs > 0 && timeoutMs <= LONGEST_TIMER_MS ? timeoutMs : readWait(`${text}s`);
+}
+
+/**
+ * Parses `--time-fence` (the master's `min-replicas-max-lag`) into whole seconds. `off` becomes 0. Earlier releases
+ * took a bare number of seconds, which still works.
+ */
+export function readTimeFence(text: string): number {
+  if (text === 'off') return 0;
+  if (BARE_NUMBER.test(text)) return readCount(1)(text);
+  const seconds = readDurationIn(1_000, LIMITS.timeFenceSeconds * 1_000)(text) / 1_000;
+  if (!Number.isInteger(seconds)) throw new InvalidArgumentError('Redis counts this time in whole seconds.');
+  return seconds;
+}
+
+/** `--max-wait`, in milliseconds, for a command that waits without a limit or not at all unless it is given. */
+export const optionalMaxWait = (description: string, formerFlags = '--wait-seconds <seconds>') =>
+  formerly(
+    formerFlags,
+    new Option('--max-wait <duration>', description).argParser(readWait),
+    readUnits(1_000, 1),
+  );
+
+/** `--max-wait`, in milliseconds. */
+export const maxWaitOption = (
+  defaultMs: number,
+  description = 'the maximum time that this command waits; after that time, the tier continues the work by itself',
+) => optionalMaxWait(description).default(defaultMs, durationWord(defaultMs));
+
+/** `--detection`, in milliseconds, of a Redis group or a RocketMQ broker set. */
+export const detectionOption = (description: string) =>
+  formerly(
+    '--detection-ms <ms>',
+    new Option('--detection <duration>', description).argParser(
+      readDurationIn(LIMITS.shortestDetectionMs, LIMITS.longestDetectionMs),
+    ),
+    readCount(1),
+  );
