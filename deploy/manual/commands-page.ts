@@ -3,6 +3,7 @@ import { EventEmitter } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
 import type { Argument, Option } from 'commander';
 import { formerSpellings } from '../../src/cli/command-tree.ts';
+import { renamedOptions } from '../../src/cli/former-options.ts';
 import { EXIT } from '../../src/cli/outcome.ts';
 import { type AnyCommand, defaultSubcommandOf } from '../../src/cli/register.ts';
 import { COMPLETION_SETUP, wholeProgram } from '../../src/cli/run.ts';
@@ -30,6 +31,9 @@ const ENVIRONMENT = [
   ['`POLLUX_CA_FILE`', "The authority of the nodes' certificates. Used when no `--ca-file` is given."],
   ['`NO_COLOR`', 'Any non-empty value turns colours off.'],
 ];
+
+const DURATIONS = `## Durations
+A \`<duration>\` is a whole number and its unit, without a space: \`500ms\`, \`10s\`, \`2m\`, \`1h\`, \`7d\` or \`4w\`. Parts add up, as in \`1h30m\`.`;
 
 const SCRIPTS = `## Scripts
 With \`--json\` a command writes exactly one JSON value to standard output: the tier's answer, or
@@ -160,6 +164,22 @@ function formerTable(commands: readonly AnyCommand[]): string {
   return table(['former', 'current'], rows);
 }
 
+/** One row for each renamed option, with the commands that have it. */
+function formerOptionTable(commands: readonly AnyCommand[]): string {
+  const rows = new Map<string, { readonly cells: readonly string[]; readonly spellings: string[] }>();
+  for (const command of commands)
+    for (const { former, current } of renamedOptions(command)) {
+      const cells = [code(former.flags), code(current.flags)];
+      const row = rows.get(cells.join()) ?? { cells, spellings: [] };
+      row.spellings.push(code(spellingOf(command).replace('pollux ', '')));
+      rows.set(cells.join(), row);
+    }
+  return table(
+    ['former', 'current', 'of'],
+    [...rows.values()].map(({ cells, spellings }) => [...cells, spellings.join(', ')]),
+  );
+}
+
 export async function commandsPage(): Promise<string> {
   const program = await wholeProgram();
   const commands = visibleTree(program).slice(1);
@@ -172,6 +192,7 @@ export async function commandsPage(): Promise<string> {
     'Options that several commands share are described under the first of these commands, and the others link to it.',
     overview(program),
     `## Options of every command\n${table(['option', 'meaning'], visibleOptions(program).map(optionRow))}`,
+    DURATIONS,
     `## Environment\n${table(['variable', 'meaning'], ENVIRONMENT)}`,
     'No option takes the token itself, because every user of a machine can read the command lines of its processes.',
     `## Exit codes\n${table(['code', 'meaning'], exitRows)}`,
@@ -179,8 +200,11 @@ export async function commandsPage(): Promise<string> {
     SCRIPTS,
     `## Shell completion\nAdd the line for your shell to the file that it names:\n\n${indented(COMPLETION_SETUP)}`,
     ...commands.map((command, at) => commandSection(command, commands.slice(0, at))),
-    '## Former spellings\nThese spellings of earlier releases still work, with the same options. Help and completion omit them.',
+    '## Former spellings\nThese spellings of earlier releases still work, with the options that they had. Help and completion omit them.',
     formerTable(commands),
+    'These options have been renamed. A command line may have only one of the two names.',
+    formerOptionTable(commands),
+    '`--timeout` and `--time-fence` still take a bare number as seconds.',
   ];
   return `${blocks.join('\n\n')}\n`;
 }

@@ -9,6 +9,7 @@ import { kindsPage } from './kinds-page.ts';
 import { limitsPage } from './limits-page.ts';
 import { metricsPage } from './metrics-page.ts';
 import { rolesPage } from './roles-page.ts';
+import { START_PAGES } from './start-pages.ts';
 
 /** Helm reads no file outside a chart, and `npm pack` leaves out links. So the chart has a copy. */
 const chartRules = (file: string): string =>
@@ -27,4 +28,5 @@ export const GENERATED_PAGES: Readonly<Record<string, () => string | Promise<str
   'docs/reference/metrics.md': metricsPage,
   'docs/reference/rocketmq-settings.md': brokerSettingsPage,
   'docs/reference/roles.md': rolesPage,
+  ...START_PAGES,
 };

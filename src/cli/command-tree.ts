@@ -4,6 +4,7 @@
  */
 
 import type { Command } from 'commander';
+import { APPLICATIONS_HEADING } from './help.ts';
 import type { AnyCommand, Complete, Register } from './register.ts';
 
 type Entry = {
@@ -15,6 +16,10 @@ type Entry = {
   readonly children?: readonly Entry[];
   /** The top-level name that earlier releases had for this command. It still works, and help omits it. */
   readonly formerly?: string;
+  /** The name that earlier releases had for this subcommand in the same place. It still works, and help omits it. */
+  readonly alias?: string;
+  /** The command that does this subcommand's job today, with other options. Help omits the subcommand. */
+  readonly replacedBy?: string;
 };
 
 const GROUP: Entry = {
@@ -25,7 +30,8 @@ const GROUP: Entry = {
     {
       name: 'switchover',
       formerly: 'switchover',
-      description: 'make a slave the new master in a planned handover that loses no writes; try --plan first',
+      description:
+        "make a slave the new master in a planned handover that loses no writes; try --plan first (for RocketMQ, see 'broker-set elect')",
       load: async () => (await import('./commands/master-moves.ts')).switchover,
     },
     {
@@ -79,13 +85,13 @@ const SERVER: Entry = {
 const PLAN_ALLOCATION: Entry = {
   name: 'plan-allocation',
   description:
-    'predict which queues would be reassigned or left unread if consumers joined or left; this changes nothing',
+    'predict which consumer would read which queues, also if consumers joined or left; this changes nothing',
   load: async () => (await import('./commands/allocation.ts')).planAllocation,
 };
 
 const TOPIC: Entry = {
   name: 'topic',
-  description: 'manage topics and their queues; show routes, clients, backlogs and dead letters',
+  description: 'manage topics and their queues; show routes, clients, retention and dead letters',
   load: async () => (await import('./commands/topic.ts')).topic,
   children: [
     {
@@ -108,6 +114,7 @@ const TOPIC: Entry = {
     {
       name: 'allocation',
       formerly: 'allocation',
+      replacedBy: 'topic plan-allocation --consumers',
       description:
         "show how a topic's queues would be assigned to a given list of consumers; this changes nothing",
       load: async () => (await import('./commands/allocation.ts')).allocation,
@@ -120,10 +127,11 @@ const TOPIC: Entry = {
       load: async () => (await import('./commands/clients.ts')).clients,
     },
     {
-      name: 'backlog',
+      name: 'retention',
+      alias: 'backlog',
       formerly: 'backlog',
       description:
-        "show each consumer group's unacknowledged messages, and which group keeps old messages from being trimmed",
+        "show what each topic holds, and which consumer group keeps old messages from being trimmed (for backlogs, see 'flows')",
       load: async () => (await import('./commands/backlog.ts')).backlog,
     },
     {
@@ -229,8 +237,29 @@ const SECTIONS: Readonly<Record<string, readonly Entry[]>> = {
     },
     {
       name: 'history',
-      description: "show past failovers, switchovers and suspected failures, and operators' changes",
+      description:
+        "show past failovers of broker groups, and operators' changes (for RocketMQ's elections, see 'broker-set history')",
       load: async () => (await import('./commands/history.ts')).history,
+    },
+    {
+      name: 'flows',
+      description:
+        'show the backlogs of consumer groups, their causes, and when each group will have caught up',
+      load: async () => (await import('./commands/flows.ts')).flows,
+    },
+    {
+      name: 'inspect',
+      description:
+        "write the weekly report for the owners of applications, or show the brokers' current latency and load",
+      load: async () => (await import('./commands/inspect.ts')).inspect,
+      children: [
+        {
+          name: 'now',
+          description:
+            'show how long the probe messages from each IDC take, and the current load of the brokers',
+          load: async () => (await import('./commands/inspect-now.ts')).inspectNow,
+        },
+      ],
     },
     {
       name: 'what-if',
@@ -246,6 +275,18 @@ const SECTIONS: Readonly<Record<string, readonly Entry[]>> = {
       description: 'manage RocketMQ broker sets (the brokers that share a brokerName)',
       load: async () => (await import('./commands/broker-set.ts')).brokerSet,
     },
+    {
+      name: 'external-cluster',
+      description:
+        'declare Kafka clusters and RocketMQ proxies, so that they can hold topics that the SDK uses',
+      load: async () => (await import('./commands/external-cluster.ts')).externalCluster,
+    },
+    {
+      name: 'lane',
+      description:
+        'reserve broker groups for core applications (classes S1 and S2), or for all other applications',
+      load: async () => (await import('./commands/lane.ts')).lane,
+    },
     IDC,
     {
       name: 'drill',
@@ -258,15 +299,26 @@ const SECTIONS: Readonly<Record<string, readonly Entry[]>> = {
       load: async () => (await import('./commands/automation.ts')).automation,
     },
   ],
-  'Applications:': [
+  'Topics and messages:': [
     TOPIC,
     {
       name: 'consumer-group',
       description: 'declare, configure, pause or rewind consumer groups',
       load: async () => (await import('./commands/consumer-group.ts')).consumerGroup,
     },
+    {
+      name: 'message',
+      description:
+        'find a message and show whether it was consumed; send it again, or cancel a delayed message',
+      load: async () => (await import('./commands/message.ts')).message,
+    },
+    {
+      name: 'archive',
+      description: 'keep the messages of topics in a folder or an S3 bucket, and replay them',
+      load: async () => (await import('./commands/archive.ts')).archive,
+    },
   ],
-  'Governance:': [
+  [APPLICATIONS_HEADING]: [
     {
       name: 'apply',
       description:
@@ -280,34 +332,6 @@ const SECTIONS: Readonly<Record<string, readonly Entry[]>> = {
       load: async () => (await import('./commands/application.ts')).application,
     },
     {
-      name: 'flows',
-      description: 'show how far consumer groups are behind, why, and when they will have caught up',
-      load: async () => (await import('./commands/flows.ts')).flows,
-    },
-    {
-      name: 'message',
-      description:
-        'find a message and show whether it was consumed; send it again, or cancel a delayed message',
-      load: async () => (await import('./commands/message.ts')).message,
-    },
-    {
-      name: 'archive',
-      description: 'keep the messages of topics in a folder or an S3 bucket, and replay them',
-      load: async () => (await import('./commands/archive.ts')).archive,
-    },
-    {
-      name: 'external-cluster',
-      description:
-        'declare Kafka clusters and RocketMQ proxies, so that they can hold topics that the SDK uses',
-      load: async () => (await import('./commands/external-cluster.ts')).externalCluster,
-    },
-    {
-      name: 'lane',
-      description:
-        'reserve broker groups for core applications (classes S1 and S2), or for all other applications',
-      load: async () => (await import('./commands/lane.ts')).lane,
-    },
-    {
       name: 'service',
       description:
         "show a service's hosts, calls and addresses; change its rate limits (flow rules) and circuit breakers",
@@ -317,20 +341,6 @@ const SECTIONS: Readonly<Record<string, readonly Entry[]>> = {
       name: 'silence',
       description: "stop the notifications about an application's alerts for a limited time",
       load: async () => (await import('./commands/silence.ts')).silence,
-    },
-    {
-      name: 'inspect',
-      description:
-        "write the weekly report for the owners of applications, or show the brokers' current latency and load",
-      load: async () => (await import('./commands/inspect.ts')).inspect,
-      children: [
-        {
-          name: 'now',
-          description:
-            'show how long the probe messages from each IDC take, and the current load of the brokers',
-          load: async () => (await import('./commands/inspect-now.ts')).inspectNow,
-        },
-      ],
     },
   ],
   'pollux itself:': [
@@ -388,18 +398,31 @@ const FORMER: typeof RESHAPED = [
       children.flatMap(({ formerly, ...entry }) =>
         formerly === undefined
           ? []
-          : { entry: { ...entry, name: formerly }, spellings: { [formerly]: `${noun} ${entry.name}` } },
+          : {
+              entry: { ...entry, name: formerly },
+              spellings: { [formerly]: entry.replacedBy ?? `${noun} ${entry.name}` },
+            },
       ),
     ),
   ...RESHAPED,
 ];
 
+const REPLACED = Object.values(SECTIONS)
+  .flat()
+  .flatMap(({ name: noun, children = [] }) =>
+    children.flatMap(({ name, replacedBy }): [former: string, current: string][] =>
+      replacedBy === undefined ? [] : [[`${noun} ${name}`, replacedBy]],
+    ),
+  );
+
 /**
- * Pairs of a former top-level spelling and today's, both without the leading `pollux`.
+ * Pairs of a former spelling that is no alias and today's, both without the leading `pollux`.
  * @internal Only the generator of the command reference uses it.
  */
-export const formerSpellings = (): [former: string, current: string][] =>
-  FORMER.flatMap(({ spellings }) => Object.entries(spellings));
+export const formerSpellings = (): [former: string, current: string][] => [
+  ...FORMER.flatMap(({ spellings }) => Object.entries(spellings)),
+  ...REPLACED,
+];
 
 /** Tells whether the command line contains a word. A false positive only loads a module needlessly. */
 type IsNamed = (word: string) => boolean;
@@ -408,12 +431,16 @@ async function complete(command: Command, entry: Entry, isNamed: IsNamed, regist
   (await entry.load?.())?.(command, register);
   const children = (entry.children ?? []).map((child) => ({
     child,
-    subcommand: command.command(child.name).description(child.description),
+    subcommand: command
+      .command(child.name, { hidden: child.replacedBy !== undefined })
+      .description(child.description)
+      .aliases(child.alias === undefined ? [] : [child.alias]),
   }));
   // Without a subcommand, the help of `command` is printed. It shows every child's arguments, so all are loaded.
-  const showsHelp = !command.commands.some((one) => [one.name(), ...one.aliases()].some(isNamed));
+  const isTyped = (one: AnyCommand): boolean => [one.name(), ...one.aliases()].some(isNamed);
+  const showsHelp = !command.commands.some(isTyped);
   for (const { child, subcommand } of children)
-    if (showsHelp || isNamed(child.name)) await complete(subcommand, child, isNamed, register);
+    if (showsHelp || isTyped(subcommand)) await complete(subcommand, child, isNamed, register);
 }
 
 /**

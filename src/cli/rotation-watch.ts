@@ -187,7 +187,7 @@ export async function followRotation(
     };
   }
   progress.note('');
-  const shown = `${reportText(paint, report)}\n'${commandLine('drill report', [id], { output: 'report.html' })}' writes it as a page with plots`;
+  const shown = `${reportText(paint, report)}\n'${commandLine('drill report', [id], { out: 'report.html' })}' writes it as a page with plots`;
   if (isAsAsked(report)) return done({ ...json, report }, shown);
   const code = report.state === 'completed' ? 'incomplete' : report.state;
   return {

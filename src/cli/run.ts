@@ -3,13 +3,14 @@
  * exactly one JSON value is written to stdout, whatever happens, errors included.
  */
 
-import { Argument, Command, CommanderError, Help, Option } from 'commander';
+import { Argument, Command, CommanderError, Option } from 'commander';
 import { DEFAULT_CLUSTER } from '../core/primitives/command-line.ts';
 import { askThrough, outcomeOf } from './ask.ts';
 import { addCommands } from './command-tree.ts';
 import { connectionOf } from './connection.ts';
 import { durationWord, readTimeout } from './duration-options.ts';
 import { acceptFormerOptions } from './former-options.ts';
+import { addAudiencePages, GLOBAL_OPTIONS_NOTE, HELP, isAudiencePage, PROGRAM_NOTES } from './help.ts';
 import { InterruptibleClient, Interruption } from './interruption.ts';
 import { collect, readNodeUrl } from './option-values.ts';
 import { done, EXIT, failed, type Outcome } from './outcome.ts';
@@ -19,11 +20,6 @@ import type { CliIo } from './terminal.ts';
 import { confirmOn, forScreen, oneLine, paintFor, progressOn } from './terminal.ts';
 
 const DEFAULT_TIMEOUT_MS = 15_000;
-
-const EXIT_CODES = `
-Exit codes: ${EXIT.done} done, ${EXIT.refused} refused by the tier, ${EXIT.usage} wrong usage, ${EXIT.unreachable} no node answered, ${EXIT.outcomeUnknown} outcome unknown,
-  ${EXIT.differs} the tier differs from the file (only with --detailed-exitcode).
-Environment: POLLUX_NODES (URLs, separated by commas), POLLUX_TOKEN or POLLUX_TOKEN_FILE, POLLUX_CA_FILE, NO_COLOR.`;
 
 /**
  * Runs one command line (`process.argv.slice(2)`), and resolves with its exit code. Only a bug makes it reject.
@@ -45,6 +41,8 @@ export async function runCli(
   };
   await addCommands(program, (word) => argv.includes(word), registerOn(program, world, end));
   addOfflineCommands(program, [...extraCommands, completionCommand(end)]);
+  // Without the word `help`, a mistyped `pollux applications` has to stay an unknown command.
+  if (argv.includes('help')) addAudiencePages(program);
   try {
     await program.parseAsync([...argv], { from: 'user' });
   } catch (error) {
@@ -78,18 +76,6 @@ function print(io: CliIo, outcome: Outcome, json: boolean): void {
   if (outcome.text !== '') stream.write(`${outcome.text.trimEnd()}\n`);
 }
 
-/** Commander's default help, which `HELP` shortens: it omits aliases (former names) and the `help` command. */
-const standard = new Help();
-const HELP = {
-  subcommandTerm: (command: AnyCommand) =>
-    standard.subcommandTerm(command).replace(/\|\S+/, '').replace(' [options]', ''),
-  visibleCommands: (command: AnyCommand) =>
-    standard.visibleCommands(command).filter((one) => one.name() !== 'help'),
-};
-
-const GLOBAL_OPTIONS = `
-Every command also takes --node, --token-file, --ca-file, --cluster, --timeout and --json; 'pollux --help' explains them.`;
-
 const programFor = (io: Pick<CliIo, 'stdout' | 'stderr' | 'version'>, json: boolean) =>
   new Command('pollux')
     .description('Name server and failover controller for Redis and RocketMQ across two datacentres (IDCs)')
@@ -122,8 +108,10 @@ const programFor = (io: Pick<CliIo, 'stdout' | 'stderr' | 'version'>, json: bool
     .configureOutput({ writeOut: (text) => io.stdout.write(text), writeErr: (text) => io.stderr.write(text) })
     .configureHelp(HELP)
     .showHelpAfterError('(add --help to see the usage)')
-    .addHelpText('after', EXIT_CODES)
-    .addHelpText('afterAll', ({ command }) => (command.parent === null ? '' : GLOBAL_OPTIONS));
+    .addHelpText('after', PROGRAM_NOTES)
+    .addHelpText('afterAll', ({ command }) =>
+      command.parent === null || isAudiencePage(command) ? '' : GLOBAL_OPTIONS_NOTE,
+    );
 
 type Program = ReturnType<typeof programFor>;
 
@@ -181,7 +169,7 @@ const registerOn =
     });
   };
 
-/** Adds commands that contact no node to the last section of the help. */
+/** Adds commands that contact no node to the section of the help that they name, or else to the last one. */
 function addOfflineCommands(program: AnyCommand, commands: readonly AnyCommand[]): void {
   for (const command of commands) program.addCommand(command.copyInheritedSettings(program));
 }

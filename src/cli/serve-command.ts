@@ -2,6 +2,7 @@
 
 import { Command, Option } from 'commander';
 import type { ConnectionOptions } from './connection.ts';
+import { APPLICATIONS_HEADING } from './help.ts';
 import { readCount } from './option-values.ts';
 
 export const serveCommand = () =>
@@ -35,6 +36,7 @@ type GlobalOptions = ConnectionOptions & { readonly cluster: string };
 
 export const gatewayCommand = () =>
   new Command<[], Record<never, never>, GlobalOptions>('gateway')
+    .helpGroup(APPLICATIONS_HEADING)
     .description('run an HTTP gateway, through which programs in any language send and consume messages')
     .option('--listen <host:port>', 'the address to listen on', '127.0.0.1:7480')
     .option(
@@ -54,6 +56,7 @@ export const gatewayCommand = () =>
 
 export const devCommand = () =>
   new Command('dev')
+    .helpGroup(APPLICATIONS_HEADING)
     .description(
       'run three nodes, Redis in two IDCs, a gateway and the console on this machine, without tokens',
     )

@@ -4,6 +4,7 @@ import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import ts from 'typescript';
+import { AUDIENCES } from '../../src/cli/audiences.ts';
 import { formerSpellings } from '../../src/cli/command-tree.ts';
 import { type AnyCommand, defaultSubcommandOf } from '../../src/cli/register.ts';
 import { wholeProgram } from '../../src/cli/run.ts';
@@ -13,8 +14,10 @@ import {
   visibleSubcommands,
   visibleTree,
 } from '../../src/cli/visible-commands.ts';
+import { readText } from '../manual/markdown.ts';
+import { refusal } from '../sdk/fake-node.ts';
 import { repositoryRoot, walkFiles } from '../support/repository.ts';
-import { runLine } from './run-against.ts';
+import { runAgainst, runLine } from './run-against.ts';
 
 const program = await wholeProgram();
 
@@ -82,8 +85,36 @@ test('help lists the nouns, and no former spelling', async () => {
   const { stdout } = await runLine(['--help']);
   assert.equal(
     [...stdout.matchAll(/^ {2}([a-z][a-z-]*)/gm)].map(([, name]) => name).join(' '),
-    'status alerts doctor history what-if group server broker-set idc drill automation topic consumer-group apply application flows message archive external-cluster lane service silence inspect init secure member tier completion',
+    'status alerts doctor history flows inspect what-if group server broker-set external-cluster lane idc drill automation topic consumer-group message archive apply application service silence init secure member tier completion',
   );
+});
+
+test('a command stands under the heading that has its name', () => {
+  const headingOf = (name: string) => subcommandOf(program, name)?.helpGroup() ?? '';
+  for (const name of ['application', 'apply', 'dev', 'gateway'])
+    assert.equal(headingOf(name), 'Applications:');
+  assert.match(headingOf('inspect'), /^Inspect/);
+  assert.match(headingOf('topic'), /^Topics/);
+});
+
+test('help leads each kind of user to a dozen commands that exist, within 80 columns', async () => {
+  const { stdout: help } = await runLine(['--help']);
+  for (const { name, commands } of AUDIENCES) {
+    const spellings = commands.map(([spelling]) => spelling);
+    assert.equal(new Set(spellings).size, 12, name);
+    assert.ok(help.replace(/\s+/g, ' ').includes(`'pollux help ${name}'): ${spellings.join(', ')}`), name);
+    const page = await runLine(['help', name]);
+    assert.equal(page.exit, 0);
+    for (const spelling of spellings) {
+      assert.ok(
+        visibleTree(program).some((one) => spellingOf(one) === `pollux ${spelling}`),
+        spelling,
+      );
+      assert.match(page.stdout, new RegExp(`^  pollux ${spelling}  `, 'm'));
+    }
+    assert.doesNotMatch(page.stdout, /^.{81}/m);
+  }
+  assert.match((await runLine(['applications'])).stderr, /Did you mean application\?/);
 });
 
 test('every command and option has a description', () => {
@@ -102,11 +133,34 @@ test('a former spelling has the arguments and options of the current one', async
   };
   for (const [former, current] of formerSpellings()) {
     assert.equal(flawOf(current.split(' ')), null);
-    // These two differ on purpose. `replica release` is compared by itself, and automation.test.ts runs the other.
-    if (former !== 'replica' && !former.startsWith('stop-automatic'))
+    // These differ on purpose. `replica release` is compared by itself, and the commands' own tests run the others.
+    if (!/^(replica$|stop-automatic|(topic )?allocation$)/.test(former))
       assert.deepEqual(await termsOf(former), await termsOf(current), former);
   }
   assert.equal((await runLine(['server', 'release', 'orders', 'orders-1'])).exit, 2);
+});
+
+test('help shows one spelling for each job, and the other still asks the tier the same', async () => {
+  for (const [current, former, hidden] of [
+    ['topic retention orders', 'topic backlog orders', 'backlog'],
+    ['topic retention forget orders old', 'topic backlog forget orders old', 'backlog'],
+    ['group acknowledge a --reason seen', 'group acknowledge a --note seen', '--note'],
+    ['group align a --server a-1', 'group align a --replica a-1', '--replica'],
+    ['group add a --server h:1@a --server h:2@b', 'group add a --replica h:1@a --replica h:2@b', '--replica'],
+    ['inspect report --out r.html', 'inspect report -o r.html', '--output'],
+    ['drill report r-1 --out r.html', 'drill report r-1 --output r.html', '--output'],
+  ] as const) {
+    const askedBy = async (line: string) =>
+      (await runAgainst(() => refusal('unauthorized', 401), line.split(' '))).requests.map(
+        ({ method, url, body }) => [method, url.pathname, url.search, body],
+      );
+    const asked = await askedBy(current);
+    assert.equal(asked.length, 1, current);
+    assert.deepEqual(await askedBy(former), asked, former);
+    const { stdout } = await runLine([...current.split(' '), '--help']);
+    assert.doesNotMatch(stdout, new RegExp(`[ |]${hidden}\\b`), current);
+  }
+  assert.doesNotMatch((await runLine(['topic', '--help'])).stdout, /^ {2}(allocation|backlog)/m);
 });
 
 test('a command that only groups others prints its help like the rest, and ends no process', async () => {
@@ -128,6 +182,27 @@ test('the check of printed commands finds former spellings and unknown words', (
       null,
     ],
   );
+});
+
+test('every command line in the manual is in the visible tree', async () => {
+  const flaws: string[] = [];
+  // These two pages name the former spellings on purpose.
+  const pages = (await walkFiles(repositoryRoot, 'docs')).filter(
+    (file) => file.endsWith('.md') && !/(CHANGELOG|reference\/commands)\.md$/.test(file),
+  );
+  for (const file of ['README.md', ...pages]) {
+    const text = readText(file).replaceAll('\\\n', ' ');
+    for (const [, line = ''] of text.matchAll(/(?:^ {4,}|^|`)pollux ([a-z][^`#|;&\n]*)/gm)) {
+      const words = line
+        .trim()
+        .split(/ +/)
+        .map((word) => word.replace(/=.*/, ''));
+      const isCommand = subcommandOf(program, words[0]) !== undefined || FORMER_NAMES.has(words[0]);
+      const flaw = isCommand ? flawOf(words) : null;
+      if (flaw !== null) flaws.push(`${file}: ${flaw}`);
+    }
+  }
+  assert.deepEqual(flaws, []);
 });
 
 test('every command that the source prints is in the visible tree', async () => {

@@ -103,7 +103,10 @@ describe('exit codes', () => {
   it('0 for help, which lists the codes', async () => {
     const said = await runLine(['--help']);
     assert.equal(said.exit, 0);
-    assert.match(said.stdout, /0 done, 1 refused by the tier, 2 wrong usage, 3 no node answered, 4 outcome/);
+    assert.match(
+      said.stdout,
+      /0 done, 1 refused by the tier, 2 wrong usage, 3 no node answered,\s+4 outcome/,
+    );
   });
 });
 

@@ -1,4 +1,4 @@
-/** `pollux topic allocation` and `pollux topic plan-allocation`: who would read which queues. Nothing is stored. */
+/** `pollux topic plan-allocation`, and the former `topic allocation`: who would read which queues. Nothing is stored. */
 
 import { readFileSync } from 'node:fs';
 import { type Command, InvalidArgumentError, Option } from 'commander';

@@ -1,4 +1,4 @@
-/** `pollux topic backlog`: the messages that topics hold, and which consumer groups have not acknowledged them. */
+/** `pollux topic retention`: the messages that topics hold, and which consumer groups have not acknowledged them. */
 
 import { Command } from 'commander';
 import type { AnswerOf, QueryInputOf } from '../../contract/endpoints.ts';
@@ -159,10 +159,10 @@ const backlogList: Subcommand = (register) =>
   register(
     new Command('list')
       .description(
-        "show how many messages each topic holds, and each consumer group's backlog (the default subcommand)",
+        'show how many messages each topic holds, and which consumer groups still need them (the default subcommand)',
       )
       .argument('[topic]', 'show only this topic')
-      .option('--consumer-group <name>', 'show only the backlog of this consumer group'),
+      .option('--consumer-group <name>', 'show only this consumer group'),
     async (invocation, { positionals: [topic], options: { consumerGroup } }) => {
       const answer = orFail(await askForBacklogs(invocation, { topic, consumerGroup }));
       const { backlogs } = answer;

@@ -32,7 +32,7 @@ async function showPlan(
 export const brokerSetElect: Subcommand = (register) =>
   register(
     new Command('elect')
-      .description('make a broker the master of its RocketMQ broker set')
+      .description("make a broker the master of its RocketMQ broker set (for Redis, see 'group switchover')")
       .argument('<name>')
       .requiredOption(
         '--to <id>',

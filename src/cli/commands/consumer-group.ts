@@ -145,7 +145,7 @@ const remove: Subcommand = (register) =>
       });
       const lines = [
         `consumer group ${cluster}/${name} is no longer declared`,
-        `Streams that it has read keep their messages for it until '${commandLine('topic backlog forget', ['TOPIC', name], { cluster })}'`,
+        `Streams that it has read keep their messages for it until '${commandLine('topic retention forget', ['TOPIC', name], { cluster })}'`,
         'RocketMQ brokers keep the group until mqadmin deleteSubGroup',
       ];
       return done(answer, lineList(lines));

@@ -2,7 +2,7 @@
 
 import { writeFile } from 'node:fs/promises';
 import { extname } from 'node:path';
-import { Command, InvalidArgumentError } from 'commander';
+import { Command, InvalidArgumentError, Option } from 'commander';
 import type { DrillReport, ReportSummary } from '../../contract/drill-reports.ts';
 import type { DrillSummary } from '../../contract/drills.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
@@ -13,6 +13,7 @@ import { reportHtml } from '../../reports/html.ts';
 import { reportMarkdown } from '../../reports/markdown.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
 import { isRefusedWith, orFail } from '../ask.ts';
+import { formerly } from '../former-options.ts';
 import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation, Subcommand } from '../register.ts';
 import { painted, reportText } from '../report-text.ts';
@@ -102,7 +103,7 @@ async function show(invocation: Invocation, id: string, follow: boolean): Promis
   if (drill.ok && follow && drill.value.outcome === 'running')
     return followDrill(invocation, { kind: 'drillStarted', drillId: id }, drill.value, {
       wait: true,
-      maxWaitMs: Number.POSITIVE_INFINITY,
+      maxWait: Number.POSITIVE_INFINITY,
     });
   if (drill.ok) return done(drill.value, drillText(paint, drill.value));
   if (drill.failure.kind !== 'refused') return failureOutcome(drill.failure);
@@ -168,11 +169,16 @@ const exportReport: Subcommand = (register) =>
       .argument('[id]', "the drill's id (default: the newest drill)")
       .option(
         '--format <format>',
-        `the format of the report: ${FORMAT_NAMES}; html is one page with plots (default: chosen by the extension of --output, else text)`,
+        `the format of the report: ${FORMAT_NAMES}; html is one page with plots (default: chosen by the extension of --out, else text)`,
         readFormat,
       )
-      .option('-o, --output <file>', 'write the report to this file; an existing file is replaced'),
-    async (invocation, { positionals: [named], options: { format, output = '-' } }) => {
+      .addOption(
+        formerly(
+          '-o, --output <file>',
+          new Option('--out <file>', 'write the report to this file; an existing file is replaced'),
+        ),
+      ),
+    async (invocation, { positionals: [named], options: { format, out: output = '-' } }) => {
       const { ask, paint } = invocation;
       const render =
         format ?? (output === '-' ? asText : FORMATS.get(extname(output).slice(1).toLowerCase()));

@@ -4,13 +4,14 @@
  */
 
 import { setTimeout as pause } from 'node:timers/promises';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import type { AlignmentPlanAnswer, AlignRequest } from '../../contract/alignment.ts';
 import type { GroupReplica } from '../../contract/groups.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { commandFor, commandLine } from '../../core/primitives/command-line.ts';
 import { follow, isRefusedWith, orFail } from '../ask.ts';
 import { maxWaitOption } from '../duration-options.ts';
+import { formerly } from '../former-options.ts';
 import { forGroups, SCOPES } from '../group-selection.ts';
 import { collect, readPair } from '../option-values.ts';
 import { done, EXIT, type Outcome } from '../outcome.ts';
@@ -27,7 +28,12 @@ const alignCommand = () =>
     )
     .argument('<group>')
     .option('--set <name=value>', 'change a Redis setting on all servers, repeatable', collect(readPair))
-    .option('--replica <id>', 'change only this server, for example to set its replica-priority')
+    .addOption(
+      formerly(
+        '--replica <id>',
+        new Option('--server <id>', 'change only this server, for example to set its replica-priority'),
+      ),
+    )
     .option('--unsafe', "accept a maxmemory below the size of the master's data")
     .option('--plan', 'only show what would change on each server')
     .addOption(
@@ -94,7 +100,7 @@ export async function alignGroup(
   { positionals: [group], options }: CommandLine<[group: string], Options>,
 ): Promise<Outcome> {
   const { cluster, paint, progress } = invocation;
-  const { set = [], replica = null, unsafe = false } = options;
+  const { set = [], server: replica = null, unsafe = false } = options;
   const align = (plan: boolean) =>
     askToAlign(invocation, group, { set: Object.fromEntries(set), replica, unsafe, plan });
   const planned = orFail(await progress.during('looking at the servers', align(true)));

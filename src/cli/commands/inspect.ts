@@ -1,13 +1,14 @@
 /** `pollux inspect`: the weekly report, at the terminal or in a file. */
 import { writeFile } from 'node:fs/promises';
 import { extname } from 'node:path';
-import { Command } from 'commander';
+import { Command, Option } from 'commander';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { messageOf } from '../../core/primitives/error-message.ts';
 import type { ReportContent } from '../../reports/content.ts';
 import { pageHtml } from '../../reports/html.ts';
 import { pageMarkdown } from '../../reports/markdown.ts';
 import { weeklyContent } from '../../reports/weekly.ts';
+import { formerly } from '../former-options.ts';
 import { done, failed } from '../outcome.ts';
 import { type AnyCommand, addDefaultSubcommand, type Complete, type Register } from '../register.ts';
 import { pageText } from '../report-text.ts';
@@ -29,11 +30,16 @@ const report = (command: Command, register: Register): AnyCommand =>
       )
       .option('--owner <team>', 'report only the findings of this team')
       .option('--business-line <name>', 'report only the findings of this business line')
-      .option(
-        '-o, --output <file>',
-        'write the report to this .html, .md or .txt file; an existing file is replaced',
+      .addOption(
+        formerly(
+          '-o, --output <file>',
+          new Option(
+            '--out <file>',
+            'write the report to this .html, .md or .txt file; an existing file is replaced',
+          ),
+        ),
       ),
-    async ({ ask, cluster, paint }, { options: { owner, businessLine, output } }) => {
+    async ({ ask, cluster, paint }, { options: { owner, businessLine, out: output } }) => {
       const render = RENDERERS.get(extname(output ?? '').toLowerCase());
       if (output !== undefined && render === undefined)
         return failed('usage', oneLine(`the ending of ${output} names no format; use .html, .md or .txt`));
@@ -41,7 +47,7 @@ const report = (command: Command, register: Register): AnyCommand =>
       const answer = await ask('asking for the report', 'weeklyReport', { query });
       const content = weeklyContent(answer);
       if (output === undefined || render === undefined) {
-        const restCommand = commandLine('inspect', [], { output: 'report.html' });
+        const restCommand = commandLine('inspect', [], { out: 'report.html' });
         return done(answer, pageText(paint, content, { idcs: [], restCommand }).trimEnd());
       }
       try {

@@ -4,6 +4,7 @@
  */
 
 import { setTimeout as pause } from 'node:timers/promises';
+import { Option } from 'commander';
 import type { MovePlan } from '../../contract/endpoints.ts';
 import type { FailoverPlanAnswer } from '../../contract/forced-failover.ts';
 import type { HistoryRecordAnswer } from '../../contract/history.ts';
@@ -11,6 +12,7 @@ import { commandLine } from '../../core/primitives/command-line.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
 import { follow, orFail } from '../ask.ts';
 import { maxWaitOption } from '../duration-options.ts';
+import { formerly } from '../former-options.ts';
 import { forGroups, SCOPES } from '../group-selection.ts';
 import { done, EXIT, neverShown, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation } from '../register.ts';
@@ -134,7 +136,7 @@ export const failover: Complete = (command, register) =>
     command
       .argument('<group>')
       .option(
-        '--to <replica>',
+        '--to <server-id>',
         'the server to promote; it must hold every acknowledged write, unless that can be proven of no server (default: the server that loses the fewest writes)',
       )
       .option('--unsafe', 'fail over even if acknowledged writes may be lost')
@@ -191,7 +193,7 @@ export const switchover: Complete = (command, register) =>
   forGroups(register, SCOPES.managed)(
     command
       .argument('<group>')
-      .option('--to <replica>', 'the slave that becomes the master (default: pollux chooses)')
+      .option('--to <server-id>', 'the slave that becomes the master (default: pollux chooses)')
       .option('--plan', 'only show what would happen')
       .option('--no-wait', 'return as soon as the move has started')
       .addOption(maxWaitOption(60_000)),
@@ -242,11 +244,16 @@ export const acknowledge: Complete = (command, register) =>
   forGroups(register, SCOPES.managed)(
     command
       .argument('<group>')
-      .option(
-        '--note <text>',
-        'a note on what you found out about the failover, which is kept in the history',
+      .addOption(
+        formerly(
+          '--note <text>',
+          new Option(
+            '--reason <text>',
+            'what you found out about the failover, which is kept in the history',
+          ),
+        ),
       ),
-    async ({ ask, cluster }, { positionals: [group], options: { note = '' } }) => {
+    async ({ ask, cluster }, { positionals: [group], options: { reason: note = '' } }) => {
       const answer = await ask(`acknowledging the last failover of ${group}`, 'groupAcknowledge', {
         parameters: { group },
         query: { cluster },

@@ -56,7 +56,7 @@ test('a group is declared, changed, shown and removed, and older clients can rea
   );
   await run('consumer-group set billing --no-topic --max-in-flight none');
   assert.match(await run('history changes'), /maxInFlight 8 -> unset; topics orders -> unset/);
-  assert.match(await run('consumer-group remove billing'), /'pollux topic backlog forget TOPIC billing'/);
+  assert.match(await run('consumer-group remove billing'), /'pollux topic retention forget TOPIC billing'/);
   assert.match(await run('history changes --json'), /"change":"groupSet","kind":"consumerGroupRemoved"/);
   assert.match(await run('consumer-group show billing', 1), /unknownConsumerGroup/);
 });
