@@ -99,7 +99,7 @@ function whatToTry({ tier }: GroundAccess): string {
   npm run -s pollux -- history list
   npm run -s pollux -- switchover orders-b --plan
   npm run -s pollux -- drill rotation --hold 5s
-  npm run -s pollux -- drill report --output report.html
+  npm run -s pollux -- drill report --out report.html
   curl ${url}/v1/routes/orders?idc=idc-a
   curl ${url}/openapi.json
 `;

@@ -61,7 +61,7 @@ function runNear(ground: RocketmqGround): Promise<readonly StepResult[]> {
     act: async () => {
       await show(ground, 'route', TOPIC, '--idc', 'idc-a');
       await show(ground, 'clients', '--queues', '--cluster', CLUSTER);
-      await show(ground, 'backlog', TOPIC);
+      await show(ground, 'topic', 'retention', TOPIC);
       await evacuate.act(ground);
     },
   };

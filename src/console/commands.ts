@@ -29,9 +29,9 @@ const NOUNS = [
 const VERBS = [
   // "pollux tier" is also prose, so its subcommands are spelled out.
   'tier (?:backup|restore)|(?:tier )?upgrade(?: finish)?',
-  'topic backlog(?: forget| list)?|alerts(?: explain| list)?|status|serve|flows',
+  'topic retention(?: forget| list)?|alerts(?: explain| list)?|status|serve|flows',
   // The former spellings, as above.
-  'failover|switchover|acknowledge|stop-automatic|evacuate|return|tail',
+  'topic backlog(?: forget| list)?|failover|switchover|acknowledge|stop-automatic|evacuate|return|tail',
 ].join('|');
 const VALUED =
   'to|set|group|idc|cluster|on-shortage|policy|replica|from|epoch|consumer-group|topic|application';

@@ -205,7 +205,7 @@ export class SendAttempts {
       if (!choice.ok || !full.has(choice.value.group.group)) return choice;
     }
     const advice =
-      '`pollux topic backlog` shows who holds messages back; let them catch up, or raise `maxmemory`.';
+      '`pollux topic retention` shows who holds messages back; let them catch up, or raise `maxmemory`.';
     return refused('brokerFull', [...full.values(), advice].join(' '));
   }
 

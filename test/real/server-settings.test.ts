@@ -127,7 +127,7 @@ describe('settings of servers', { concurrency: 3 }, () => {
       [{ dir: 'elsewhere' }, /belongs to one host/],
       [{ requirepass: 'secret' }, /users and passwords/],
       [{ databases: '4' }, /only when it starts/],
-      [{ 'replica-priority': '0' }, /name one with --replica/],
+      [{ 'replica-priority': '0' }, /name one with --server/],
       [{ constructor: '1' }, /does not know it/],
     ] as const)
       assert.match(await order('align', { set }), refusal);

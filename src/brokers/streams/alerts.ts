@@ -78,7 +78,7 @@ const holderText = (state: TopicState, topic: Topic, hold: Hold | null): string 
     : `Consumer group ${named(state, topic, hold.consumerGroup)} has not acknowledged the topic's oldest messages.`;
 
 const heldText = (state: TopicState, topic: Topic, hold: Hold): string =>
-  `${holderText(state, topic, hold)} Start, resume or add consumers. Only if the group is abandoned, remove it from the topic: ${commandFor(topic, 'topic backlog forget', hold.consumerGroup ?? 'CONSUMER-GROUP')}`;
+  `${holderText(state, topic, hold)} Start, resume or add consumers. Only if the group is abandoned, remove it from the topic: ${commandFor(topic, 'topic retention forget', hold.consumerGroup ?? 'CONSUMER-GROUP')}`;
 
 function whyKept(state: TopicState, { topic, hold, hasReaders }: TopicFindings): string {
   if (!hasReaders)
@@ -145,7 +145,7 @@ function limited<Case>(cases: readonly Case[], alertOf: (one: Case) => StreamAle
     more > 0 && alert === alerts.at(-1)
       ? {
           ...alert,
-          message: `${alert.message} ; ${more} more cases have no alert of their own. See all backlogs: pollux topic backlog`,
+          message: `${alert.message} ; ${more} more cases have no alert of their own. See all topics: pollux topic retention`,
         }
       : alert,
   );
@@ -228,7 +228,7 @@ export function alertsOf(findings: Findings): StreamAlert[] {
     ...limited(findings.dropped, ({ topic, messages: count }) => ({
       name: 'messagesDropped',
       subject: aboutTopic(topic),
-      message: `The retention limit of topic ${topic.name} has dropped ${count} of its unacknowledged messages. See which consumer group lags: ${commandFor(topic, 'topic backlog')}`,
+      message: `The retention limit of topic ${topic.name} has dropped ${count} of its unacknowledged messages. See which consumer group lags: ${commandFor(topic, 'flows')}`,
     })),
     ...limited(findings.stalls, ({ topic, consumerGroup, message }) => ({
       name: 'queueStalled',

@@ -142,7 +142,7 @@ async function change(changes: readonly Change[]): Promise<Result<number>> {
 const refuseUnknownGroup = ({ topic, consumerGroup }: StreamSubscription): Result<never> =>
   refused(
     'unknownConsumerGroup',
-    `No queue of topic ${topic.name} has a consumer group ${consumerGroup}; \`${commandFor(topic, 'topic backlog')}\` shows all.`,
+    `No queue of topic ${topic.name} has a consumer group ${consumerGroup}; \`${commandFor(topic, 'topic retention')}\` shows all.`,
   );
 
 async function forget(

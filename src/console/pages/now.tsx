@@ -20,7 +20,7 @@ import { spanText } from '../words.ts';
 function FirstSteps({ frame }: { readonly frame: PulseFrame }) {
   const [near = 'idc-a', far = near] = idcNamesOf(frame);
   const replicas = [`10.1.0.5:6379@${near}`, `10.1.0.6:6379@${near}`, `10.2.0.5:6379@${far}`];
-  const add = commandLine('group add', ['orders-a'], { replica: replicas });
+  const add = commandLine('group add', ['orders-a'], { server: replicas });
   const steps = [
     ['See what pollux would change on your Redis servers. Put their addresses in.', `${add} --plan`],
     ['Let pollux manage them.', add],

@@ -113,7 +113,7 @@ export function Acknowledge({ group: { cluster, name } }: OfGroup) {
     <Action
       title={`Acknowledge the failover of ${name}`}
       confirm="Acknowledge"
-      command={commandLine('group acknowledge', [name], { note, cluster })}
+      command={commandLine('group acknowledge', [name], { reason: note, cluster })}
       run={(origin, token) => request(origin, 'groupAcknowledge', call, token)}
     >
       <p>

@@ -197,7 +197,7 @@ function optionFindings({ order, watched, featureLevel }: Sources, terms: Adopti
   if (terms.watchOnly && order.alignSettings === true)
     messages.push('Watching changes no server. Give --align-settings when you take the group over.');
   if (order.terms.patienceMs !== undefined && featureLevel < BUSY_TIMEOUT_LEVEL)
-    messages.push('Run `pollux tier upgrade finish` before you give --patience-ms.');
+    messages.push('Run `pollux tier upgrade finish` before you give --busy-timeout.');
   if (watched !== null && featureLevel < FROM_SENTINELS_LEVEL) {
     const changed = Object.entries({ ...terms, watchOnly: true })
       .filter(([name, value]) => JSON.stringify(value) !== JSON.stringify(Reflect.get(watched, name)))

@@ -366,7 +366,7 @@ export const ALERTS = {
     subjects: ['topic', 'consumerGroup'],
     meaning: 'A retention limit has dropped unacknowledged messages in the last 10 minutes',
     remedy:
-      'Tell the owners of the consumer groups that they have lost messages. On Redis Streams, `pollux topic backlog` shows the total number of dropped messages.',
+      'Tell the owners of the consumer groups that they have lost messages. On Redis Streams, `pollux topic retention` shows the total number of dropped messages.',
     page: 'guides/retention.md',
     recheckMs: 600_000,
   },
@@ -420,7 +420,7 @@ export const ALERTS = {
     subjects: ['consumerGroup'],
     meaning: 'Messages that the consumer group has not acknowledged have prevented trimming for an hour',
     remedy:
-      "Start the group's consumers. If nobody uses the consumer group any more, run `pollux topic backlog forget`.",
+      "Start the group's consumers. If nobody uses the consumer group any more, run `pollux topic retention forget`.",
     page: 'guides/retention.md',
     recheckMs: STREAMS_CHECK_MS,
   },

@@ -54,7 +54,7 @@ export class QueueReports {
 
   tellTrimmed(count: number): void {
     if (count === 0) return;
-    const backlog = commandLine('topic backlog', [this.#place.topic], {
+    const backlog = commandLine('topic retention', [this.#place.topic], {
       cluster: this.#context.settings.cluster,
     });
     this.#context.tell({

@@ -47,7 +47,7 @@ describe('trimming', () => {
     await readUpTo(b, queue(3), 'old', 0);
     await b.hset(`${queue(3)}:owner:old`, 'generation', 1);
     start();
-    await alert('retentionHeld', /old \(not declared\).*: pollux topic backlog forget orders old$/);
+    await alert('retentionHeld', /old \(not declared\).*: pollux topic retention forget orders old$/);
     assert.equal(await a.xlen(queue(0)), 10);
     assert.deepEqual(await port.forget({ topic: topic(), consumerGroup: 'old' }), {
       ok: true,

@@ -91,7 +91,7 @@ const SERVER_PROPERTIES: Properties = {
   bindAddress: { instead: inFile('listen.rocketmq') },
   configStorePath: { instead: 'a node reads the file that `pollux serve --config` names' },
   scanNotActiveBrokerInterval: {
-    instead: 'nodes look several times a second; see `pollux broker-set set --detection-ms`',
+    instead: 'nodes look several times a second; see `pollux broker-set set --detection`',
   },
 };
 

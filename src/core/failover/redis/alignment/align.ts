@@ -64,10 +64,8 @@ function whyNotSettable(name: string, only: ReplicaId | null): string | null {
     return 'pollux does not know it; docs/reference/redis-servers.md lists all settings';
   if (COMPARED_SETTINGS.some(({ names, needsRestart }) => needsRestart && names.includes(name)))
     return `a server reads it only when it starts; ${IN_ITS_FILE}`;
-  if (treatment === 'obeyed' && only === null)
-    return 'each server has its own value; name one with --replica';
-  if (treatment === 'compared' && only !== null)
-    return 'all servers need the same value; leave --replica out';
+  if (treatment === 'obeyed' && only === null) return 'each server has its own value; name one with --server';
+  if (treatment === 'compared' && only !== null) return 'all servers need the same value; leave --server out';
   return NOT_SETTABLE[treatment] ?? null;
 }
 
