@@ -11,14 +11,10 @@ const BARE_NUMBER = /^\d+$/;
 const LONGEST_TIMER_MS = 2 ** 31 - 1;
 const LONGEST_WAIT_MS = 24 * 86_400_000;
 
-/** Formats a duration as it is typed. */
-export const durationWord = (durationMs: number): string =>
-  durationMs === 0 ? '0s' : exactDuration(durationMs);
-
 function adviceFor(text: string): string {
   if (BARE_NUMBER.test(text)) return `The number needs a unit, such as ${text}ms, ${text}s or ${text}m.`;
   const meantMs = parseDurationMs(text);
-  if (Number.isSafeInteger(meantMs)) return `Write it as ${durationWord(meantMs)}.`;
+  if (Number.isSafeInteger(meantMs)) return `Write it as ${exactDuration(meantMs)}.`;
   return 'Write a whole number and its unit, such as 500ms, 10s, 2m, 1h or 7d.';
 }
 
@@ -30,7 +26,7 @@ export const readDurationIn =
     const durationMs = text === '0' ? 0 : parseDurationMs(text);
     if (durationMs < shortestMs || durationMs > longestMs)
       throw new InvalidArgumentError(
-        `It has to be between ${durationWord(shortestMs)} and ${durationWord(longestMs)}.`,
+        `It has to be between ${exactDuration(shortestMs)} and ${exactDuration(longestMs)}.`,
       );
     return durationMs;
   };
@@ -75,7 +71,7 @@ export const optionalMaxWait = (description: string, formerFlags = '--wait-secon
 export const maxWaitOption = (
   defaultMs: number,
   description = 'the maximum time that this command waits; after that time, the tier continues the work by itself',
-) => optionalMaxWait(description).default(defaultMs, durationWord(defaultMs));
+) => optionalMaxWait(description).default(defaultMs, exactDuration(defaultMs));
 
 /** `--detection`, in milliseconds, of a Redis group or a RocketMQ broker set. */
 export const detectionOption = (description: string) =>

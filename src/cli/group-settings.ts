@@ -8,7 +8,8 @@ import { ON_SHORTAGE, USERS_IN, WRITE_POLICIES } from '../contract/choices.ts';
 import type { GroupSettings } from '../contract/groups.ts';
 import { durationText } from '../core/primitives/figure-text.ts';
 import { DEFAULT_BUSY_TIMEOUT_MS, GROUP_DEFAULTS, LIMITS } from '../core/primitives/limits.ts';
-import { detectionOption, durationWord, readDurationIn, readTimeFence } from './duration-options.ts';
+import { exactDuration } from '../core/primitives/quantities.ts';
+import { detectionOption, readDurationIn, readTimeFence } from './duration-options.ts';
 import { formerly } from './former-options.ts';
 import { readCount } from './option-values.ts';
 import type { AnyCommand } from './register.ts';
@@ -51,16 +52,16 @@ const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
         'a master that has too few responding slaves for this long, such as 3s, refuses all writes (Redis min-replicas-max-lag, error NOREPLICAS); with --on-shortage degrade, pollux lets it take writes again, but only while a majority of the pollux nodes is up',
       ).argParser(readTimeFence),
     text: timeFenceText,
-    shownDefault: durationWord(GROUP_DEFAULTS.timeFenceSeconds * 1_000),
+    shownDefault: exactDuration(GROUP_DEFAULTS.timeFenceSeconds * 1_000),
   },
   detectionMs: {
     title: 'detection',
     option: () =>
       detectionOption(
-        `how long a master may be silent before it is suspected to be down; if left at ${durationWord(GROUP_DEFAULTS.detectionMs)}, pollux waits less than this for a dead host, and longer for a busy master`,
+        `how long a master may be silent before it is suspected to be down; if left at ${exactDuration(GROUP_DEFAULTS.detectionMs)}, pollux waits less than this for a dead host, and longer for a busy master`,
       ),
     text: durationText,
-    shownDefault: durationWord(GROUP_DEFAULTS.detectionMs),
+    shownDefault: exactDuration(GROUP_DEFAULTS.detectionMs),
   },
   patienceMs: {
     title: 'busy timeout',
@@ -69,7 +70,7 @@ const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
         '--patience-ms <ms>',
         new Option(
           '--busy-timeout <duration>',
-          `how long a reachable master may be busy or unable to serve before it is suspected to be down; the default is ${durationWord(DEFAULT_BUSY_TIMEOUT_MS)}, but if you have changed --detection, that value is the default for a busy master`,
+          `how long a reachable master may be busy or unable to serve before it is suspected to be down; the default is ${exactDuration(DEFAULT_BUSY_TIMEOUT_MS)}, but if you have changed --detection, that value is the default for a busy master`,
         ).argParser(readDurationIn(LIMITS.shortestDetectionMs, LIMITS.longestBusyTimeoutMs)),
         readCount(1),
       ),
@@ -87,7 +88,7 @@ const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
         readCount(0),
       ),
     text: durationText,
-    shownDefault: durationWord(GROUP_DEFAULTS.cooldownMs),
+    shownDefault: exactDuration(GROUP_DEFAULTS.cooldownMs),
   },
   usersIn: {
     title: 'users in',

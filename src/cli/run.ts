@@ -5,10 +5,11 @@
 
 import { Argument, Command, CommanderError, Option } from 'commander';
 import { DEFAULT_CLUSTER } from '../core/primitives/command-line.ts';
+import { exactDuration } from '../core/primitives/quantities.ts';
 import { askThrough, outcomeOf } from './ask.ts';
 import { addCommands } from './command-tree.ts';
 import { connectionOf } from './connection.ts';
-import { durationWord, readTimeout } from './duration-options.ts';
+import { readTimeout } from './duration-options.ts';
 import { acceptFormerOptions } from './former-options.ts';
 import { addAudiencePages, GLOBAL_OPTIONS_NOTE, HELP, isAudiencePage, PROGRAM_NOTES } from './help.ts';
 import { InterruptibleClient, Interruption } from './interruption.ts';
@@ -101,7 +102,7 @@ const programFor = (io: Pick<CliIo, 'stdout' | 'stderr' | 'version'>, json: bool
     .addOption(
       new Option('--timeout <duration>', "how long to wait for each node's answer")
         .argParser(readTimeout)
-        .default(DEFAULT_TIMEOUT_MS, durationWord(DEFAULT_TIMEOUT_MS)),
+        .default(DEFAULT_TIMEOUT_MS, exactDuration(DEFAULT_TIMEOUT_MS)),
     )
     .option('--json', 'print exactly one JSON value, for scripts')
     .exitOverride()

@@ -58,7 +58,7 @@ for (const [line, advice] of [
   ['group|set|a|--cooldown|1M', /whole number and its unit/],
   ['group|set|a|--cooldown|-1s', /whole number and its unit/],
   ['group|set|a|--cooldown|', /whole number and its unit/],
-  ['group|set|a|--cooldown|2d', /between 0s and 1d/],
+  ['group|set|a|--cooldown|2d', /between 0ms and 1d/],
   ['group|set|a|--detection|50ms', /between 100ms and 1m/],
   ['group|set|a|--time-fence|1500ms', /whole seconds/],
   ['group|set|a|--time-fence|1h', /between 1s and 10m/],

@@ -4,11 +4,11 @@ import { Argument, Command, Option } from 'commander';
 import type { ConsumerGroupAnswer } from '../../contract/consumer-groups.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
+import { exactDuration } from '../../core/primitives/quantities.ts';
 import { pauseScopeText } from '../../core/streams/pauses.ts';
 import { DEFAULT_RETRY_POLICY, type RetryPolicy } from '../../core/streams/session-messages.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
 import { orFail } from '../ask.ts';
-import { durationWord } from '../duration-options.ts';
 import { listConsumerGroups, listGroups } from '../lists.ts';
 import { readCount, readDuration } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, failureText, type Outcome } from '../outcome.ts';
@@ -57,12 +57,12 @@ function withSettings(command: Command) {
     )
     .option(
       '--first-retry <duration>',
-      `the delay before a failed message is first retried; the delay doubles with each further failure (default: ${durationWord(firstRetryMs)})`,
+      `the delay before a failed message is first retried; the delay doubles with each further failure (default: ${exactDuration(firstRetryMs)})`,
       duration,
     )
     .option(
       '--longest-retry <duration>',
-      `the maximum delay between two attempts (default: ${durationWord(longestRetryMs)})`,
+      `the maximum delay between two attempts (default: ${exactDuration(longestRetryMs)})`,
       duration,
     )
     .addOption(

@@ -9,10 +9,11 @@ import type { Committed } from '../../contract/scalars.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
+import { exactDuration } from '../../core/primitives/quantities.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
 import { follow, orFail } from '../ask.ts';
 import { usage } from '../connection.ts';
-import { durationWord, maxWaitOption } from '../duration-options.ts';
+import { maxWaitOption } from '../duration-options.ts';
 import { isSelecting, SCOPES, selectedGroups, withSelection } from '../group-selection.ts';
 import { listGroups } from '../lists.ts';
 import { readDuration } from '../option-values.ts';
@@ -188,7 +189,7 @@ const passwordChange: Subcommand = (register) =>
           'how long old passwords stay valid, such as 30m or 7d; 0 revokes them at once',
         )
           .argParser((text) => (/^0[smhd]?$/.test(text) ? 0 : readDuration(text)))
-          .default(LIMITS.defaultKeepOldMs, durationWord(LIMITS.defaultKeepOldMs)),
+          .default(LIMITS.defaultKeepOldMs, exactDuration(LIMITS.defaultKeepOldMs)),
       ),
     async (invocation, line) => {
       const { user, keepOld: keepOldMs } = line.options;

@@ -9,9 +9,10 @@ import type { RotationPlanAnswer, RotationRequest } from '../../contract/rotatio
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted, durationText } from '../../core/primitives/figure-text.ts';
 import { GUARD_DEFAULTS, ROTATION_DEFAULTS } from '../../core/primitives/limits.ts';
+import { exactDuration } from '../../core/primitives/quantities.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
 import { groupName, isMeasured, KIND_NAMES, placeText, stepName, termsFacts } from '../../reports/content.ts';
-import { durationWord, optionalMaxWait } from '../duration-options.ts';
+import { optionalMaxWait } from '../duration-options.ts';
 import { readCount, readDuration, readSize } from '../option-values.ts';
 import { done, EXIT, type Outcome } from '../outcome.ts';
 import { extend, type Invocation, type OptionsOf, type Subcommand } from '../register.ts';
@@ -24,7 +25,7 @@ export type TermOptions = OptionsOf<typeof withTermOptions>;
 const readSpan = (text: string): number => (/^0+ ?[a-z]*$/i.test(text.trim()) ? 0 : readDuration(text));
 const orNever = (read: (text: string) => number) => (text: string) =>
   /^(never|off)$/i.test(text) ? 'never' : read(text);
-const usually = (durationMs: number): string => `(default: ${durationWord(durationMs)})`;
+const usually = (durationMs: number): string => `(default: ${exactDuration(durationMs)})`;
 
 export const idcsArgument = () =>
   new Argument('[idcs...]', 'the IDCs to evacuate, in this order (default: all, sorted by name)');

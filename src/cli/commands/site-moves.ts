@@ -18,9 +18,10 @@ import { commandLine } from '../../core/primitives/command-line.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { firstNames } from '../../core/primitives/lists.ts';
+import { exactDuration } from '../../core/primitives/quantities.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
 import { follow } from '../ask.ts';
-import { durationWord, maxWaitOption, readDurationIn, readUnits } from '../duration-options.ts';
+import { maxWaitOption, readDurationIn, readUnits } from '../duration-options.ts';
 import { formerly } from '../former-options.ts';
 import { readCount } from '../option-values.ts';
 import { done, EXIT, failed, neverShown, type Outcome } from '../outcome.ts';
@@ -327,7 +328,7 @@ const healthyOption = () =>
       "how long a group's servers in the IDC must be healthy before its master returns",
     )
       .argParser(readDurationIn(0, LIMITS.returnAfterMs))
-      .default(HEALTHY_MS, durationWord(HEALTHY_MS)),
+      .default(HEALTHY_MS, exactDuration(HEALTHY_MS)),
     readUnits(1_000, 0),
   );
 

@@ -6,13 +6,13 @@ import type { TopicAnswer, TopicDeclaration } from '../../contract/topics.ts';
 import { commandFor, commandLine } from '../../core/primitives/command-line.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { sum } from '../../core/primitives/lists.ts';
+import { exactDuration } from '../../core/primitives/quantities.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
 import { kafkaTables, producerTable } from '../../reports/details.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
 import { withFileLines } from '../applications/file-lines.ts';
 import { isRefusedWith, orFail } from '../ask.ts';
 import { withDetails } from '../details.ts';
-import { durationWord } from '../duration-options.ts';
 import { listTopics } from '../lists.ts';
 import { collect, readDuration, readPair, readSize, readTopicQueues } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
@@ -43,7 +43,7 @@ const withRetention = (command: Command) =>
   command
     .option(
       '--keep-acknowledged <duration>',
-      `keep acknowledged messages until they are this old, such as 0, 2h or forever (default: ${durationWord(LIMITS.defaultKeepAcknowledgedMs)})`,
+      `keep acknowledged messages until they are this old, such as 0, 2h or forever (default: ${exactDuration(LIMITS.defaultKeepAcknowledgedMs)})`,
       orUnset(readKeepTime),
     )
     .option(
