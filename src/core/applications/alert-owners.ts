@@ -32,6 +32,9 @@ type Named = Pick<Alert, 'name' | 'subject'>;
 export const isForOwners = (name: string): boolean =>
   ALSO_FOR_OWNERS.has(name) || (entryOf(name)?.subjects.includes('application') ?? false);
 
+/** This alert is about the application that asks for an approval, but operators have to act on it. */
+export const awaitsOperators = (name: string): boolean => name === 'approvalRequested';
+
 /**
  * Returns the function that finds an alert's application. `applications` is keyed by `cluster/name`, as in the state.
  * The function builds an index when it first needs one, so a caller keeps it for all alerts of one pass.
@@ -41,8 +44,7 @@ export function applicationOfAlerts(
 ): (alert: Named) => Application | null {
   let ownership: Ownership | null = null;
   return ({ name, subject }) => {
-    // It is about the application that asks, but operators have to hear of it.
-    if (name === 'approvalRequested') return null;
+    if (awaitsOperators(name)) return null;
     if (subject.kind === 'application') return applications.get(subject.application) ?? null;
     if (!ALSO_FOR_OWNERS.has(name) || subject.topic === undefined) return null;
     ownership ??= ownershipOf(applications.values());
