@@ -2,6 +2,7 @@
 
 import { backupEndpoints } from '../contract/backup.ts';
 import { errorAnswerSchema } from '../contract/errors.ts';
+import { withOpenEnumerations } from '../contract/open-enumerations.ts';
 import { messageOf } from '../core/primitives/error-message.ts';
 import type { AdminAnswer, AdminClientOptions, AdminFailure } from '../sdk/admin-client.ts';
 
@@ -21,7 +22,8 @@ async function refusalOf(
     if (text.length > REFUSAL_BYTES) break;
   }
   try {
-    const { code, message } = errorAnswerSchema.parse(JSON.parse(text.toString())).error;
+    const answer: unknown = JSON.parse(text.toString());
+    const { code, message } = withOpenEnumerations(errorAnswerSchema).parse(answer).error;
     return { kind: 'refused', refusal: { code, message }, node };
   } catch {
     throw new Error(`status ${status}`);

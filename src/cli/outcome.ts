@@ -2,6 +2,8 @@
  * The result of a command: a value for scripts, a text for people, and the exit code. Nothing else is printed to
  * stdout.
  */
+
+import { isRefusalCode } from '../core/primitives/refusal.ts';
 import type { AdminFailure } from '../sdk/admin-client.ts';
 import { lineList, oneLine } from './terminal.ts';
 
@@ -82,7 +84,10 @@ const NEXT_STEPS: Readonly<Record<string, string>> = {
   noLeader: "'pollux status' against each node shows who is up; two of three nodes are needed",
 };
 
-/** Refusal codes after which the change may have been made, wholly or in part. They exit with `outcomeUnknown`. */
+/**
+ * Refusal codes after which the change may have been made, wholly or in part. They exit with `outcomeUnknown`, and so
+ * does a code of a later release.
+ */
 const OUTCOME_UNKNOWN = new Set(['notLeader', 'timedOut', 'adoptionStopped']);
 
 /** What a command words differently in a failure, because it knows more than the node. */
@@ -102,7 +107,7 @@ export function failureOutcome(failure: AdminFailure, wording: Wording = {}): Ou
       if (field !== undefined) lines.push(place === undefined ? `  field: ${field}` : `  at: ${place}`);
       if (expected !== undefined) lines.push(`  expected: ${expected}`);
       if (next !== undefined) lines.push(`  next: ${next}`);
-      const exit = OUTCOME_UNKNOWN.has(code) ? EXIT.outcomeUnknown : EXIT.refused;
+      const exit = OUTCOME_UNKNOWN.has(code) || !isRefusalCode(code) ? EXIT.outcomeUnknown : EXIT.refused;
       return { exit, json: { error: failure.refusal }, text: lineList(lines) };
     }
     case 'unreachable': {

@@ -6,9 +6,9 @@ import type { ProbeOutcomeAnswer } from '../contract/evidence.ts';
 import type { GroupPhaseAnswer, GroupSummary } from '../contract/groups.ts';
 import type { StopAnswer } from '../contract/stops.ts';
 import { firstStepOf, type Severity } from '../core/alerts/catalogue.ts';
-import { unreachable } from '../core/primitives/assert.ts';
 import { durationText } from '../core/primitives/figure-text.ts';
 import { firstNames, groupBy } from '../core/primitives/lists.ts';
+import { openTable, unknownValueText } from '../core/primitives/unknown-values.ts';
 import type { Paint } from './terminal.ts';
 import { oneLine, section, table } from './terminal.ts';
 
@@ -29,7 +29,7 @@ export function phaseText(phase: GroupPhaseAnswer): string {
     case 'promoting':
       return `promoting ${phase.candidate}, epoch ${phase.epoch} (${phase.reason})`;
     default:
-      return unreachable(phase);
+      return unknownValueText(phase);
   }
 }
 
@@ -84,7 +84,7 @@ export function outcomeText(outcome: ProbeOutcomeAnswer): string {
       if (outcome.obstacle !== undefined) return `not asked (${outcome.obstacle.cause})`;
       return `silent for ${durationText(outcome.waitedMs)}`;
     default:
-      return unreachable(outcome);
+      return unknownValueText(outcome);
   }
 }
 
@@ -97,7 +97,7 @@ export function scopeText(scope: StopAnswer['scope']): string {
     case 'group':
       return `group ${scope.cluster}/${scope.group}`;
     default:
-      return unreachable(scope);
+      return unknownValueText(scope);
   }
 }
 
@@ -112,8 +112,10 @@ export const protectionSection = (
     protection.map((line) => `${line.client}:\n  ${line.protection}`).join('\n'),
   );
 
-export const severityText = (paint: Paint, severity: Severity): string =>
-  ({ critical: paint.bad, warning: paint.warning, notice: String })[severity](severity);
+export function severityText(paint: Paint, severity: Severity): string {
+  const brushes = { critical: paint.bad, warning: paint.warning, notice: String };
+  return openTable(brushes, () => paint.warning)[severity](severity);
+}
 
 function placeOf({ node, subject, cluster, group }: AlertAnswer): string {
   if (subject?.idc !== undefined) return `IDC ${subject.idc}`;

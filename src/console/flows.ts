@@ -1,18 +1,22 @@
 /** Turns a flow (one consumer group in one topic) into what its page draws: causes over time, and members by queues. */
 import type { FlowDetailAnswer } from '../contract/flows.ts';
 import type { Cause, DetailedCause } from '../core/primitives/backlog-causes.ts';
+import { openTable } from '../core/primitives/unknown-values.ts';
 import { byName } from './groups.ts';
 import type { Tone } from './words.ts';
 
-export const CAUSE_TONES: Readonly<Record<Cause, Tone>> = {
-  noReader: 'critical',
-  stuck: 'critical',
-  slow: 'warning',
-  unknown: 'quiet',
-  paused: 'busy',
-  catchingUp: 'busy',
-  none: 'ok',
-};
+export const CAUSE_TONES: Readonly<Record<Cause, Tone>> = openTable(
+  {
+    noReader: 'critical',
+    stuck: 'critical',
+    slow: 'warning',
+    unknown: 'quiet',
+    paused: 'busy',
+    catchingUp: 'busy',
+    none: 'ok',
+  },
+  () => 'warning',
+);
 
 type Band = DetailedCause & { readonly fromAgoMs: number; readonly toAgoMs: number };
 

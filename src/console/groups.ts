@@ -2,7 +2,8 @@
 
 import type { PulseFrame, PulseGroup, PulseServer } from '../contract/pulse.ts';
 import { entryOf } from '../core/alerts/catalogue.ts';
-import { bytesText, spaced, spanText, type Tone } from './words.ts';
+import { openTable } from '../core/primitives/unknown-values.ts';
+import { bytesText, spaced, spanText, type Tone, toneOfLevel } from './words.ts';
 
 export type GroupName = { readonly cluster: string; readonly name: string };
 
@@ -30,8 +31,8 @@ export const troublesText = ({ troubles }: PulseGroup, count = troubles.length):
     .map((text) => entryOf(text)?.meaning.replace(PLAIN_FIRST_WORD, (word) => word.toLowerCase()) ?? text)
     .join('; ');
 
-const LEVEL_RANKS = { critical: 0, warning: 1, ok: 2 } as const;
-const COST_RANKS = { loss: 0, stop: 1, nothing: 2 } as const;
+const LEVEL_RANKS = openTable({ critical: 0, warning: 1, ok: 2 }, () => 1);
+const COST_RANKS = openTable({ loss: 0, stop: 1, nothing: 2 }, () => 0);
 const names = new Intl.Collator('en', { numeric: true });
 
 export const byName = (one: string, other: string): number => names.compare(one, other);
@@ -54,7 +55,7 @@ export function troubleFirst(groups: Iterable<PulseGroup>, steady: readonly stri
 }
 
 export const toneOfGroup = (group: PulseGroup): Tone =>
-  group.move !== null && !isFailingOver(group) ? 'busy' : group.level;
+  group.move !== null && !isFailingOver(group) ? 'busy' : toneOfLevel(group.level);
 
 /** What one more failure would cost, in a few words. */
 export function riskOf({ nextFailure, steering }: PulseGroup): {
@@ -63,6 +64,7 @@ export function riskOf({ nextFailure, steering }: PulseGroup): {
 } {
   if (steering === 'watchOnly') return { tone: 'quiet', text: 'Only watched' };
   if (steering === 'routesOnly') return { tone: 'quiet', text: 'Routes only' };
+  if (steering !== 'managed') return { tone: 'quiet', text: steering };
   if (nextFailure === null) return { tone: 'quiet', text: 'Not known now' };
   if (nextFailure.cost === 'nothing') return { tone: 'ok', text: 'Costs nothing' };
   const cost = nextFailure.cost === 'stop' ? 'Writes stop' : 'Writes may be lost';
@@ -74,15 +76,17 @@ const UNHEARD_STATES: readonly string[] = ['down', 'silent', 'failing'];
 /** The icon of a server. Icons differ in shape, so that they can be told apart without colour. */
 export type Shape = 'master' | 'slave' | 'outside' | 'gone';
 
-export const shapeOf = ({ role, state }: PulseServer): Shape =>
-  UNHEARD_STATES.includes(state) ? 'gone' : role;
+export function shapeOf({ role, state }: PulseServer): Shape {
+  if (UNHEARD_STATES.includes(state)) return 'gone';
+  return role === 'master' || role === 'slave' ? role : 'outside';
+}
 
 /** The label of a server: its role or lag if it is up, and otherwise its state. */
 export function serverNote({ role, state, lagBytes, lagMs }: PulseServer): string {
   if (state !== 'up') return role === 'master' ? `master, ${spaced(state)}` : spaced(state);
   if (role === 'master') return 'master';
   const time = lagMs === null || lagBytes === null || lagBytes === '0' ? '' : `, ${spanText(lagMs)}`;
-  return `${role === 'outside' ? 'outside, ' : ''}lag ${bytesText(lagBytes)}${time}`;
+  return `${role === 'slave' ? '' : `${role}, `}lag ${bytesText(lagBytes)}${time}`;
 }
 
 /** The sites in their fixed display order: the first IDC, the witness, then the other IDCs. */

@@ -18,7 +18,16 @@ import {
 } from './groups.ts';
 import { PAGE_LIMITS } from './limits.ts';
 import { isNews, type Story } from './story.ts';
-import { alertTitle, capitalized, listed, numberText, spanText, type Tone } from './words.ts';
+import {
+  alertTitle,
+  capitalized,
+  listed,
+  numberText,
+  spanText,
+  stopScopeText,
+  type Tone,
+  toneOfLevel,
+} from './words.ts';
 
 export type Headline = {
   readonly tone: Tone;
@@ -213,7 +222,7 @@ function lacksOnlyClosedIdc({ servers, troubles }: PulseGroup, { idcs }: PulseFr
 function riskText({ name, nextFailure }: PulseGroup): string {
   if (nextFailure === null) return '';
   if (nextFailure.cost === 'nothing') return `${name} would survive the loss of one more server or IDC.`;
-  const cost = nextFailure.cost === 'loss' ? 'could lose acknowledged writes' : 'would stop taking writes';
+  const cost = nextFailure.cost === 'stop' ? 'would stop taking writes' : 'could lose acknowledged writes';
   return `If ${nextFailure.of} were lost, ${name} ${cost}.`;
 }
 
@@ -223,7 +232,7 @@ function otherAlerts({ health, alerts, sums }: PulseFrame): Headline {
     .map((alert) => ({ ...alert, ...nameAndSeverity(alert) }))
     .filter(({ severity }) => severity !== 'notice')
     .sort((one, other) => SEVERITIES.indexOf(one.severity) - SEVERITIES.indexOf(other.severity));
-  const found = { tone: health.level, link: ALERTS_LINK };
+  const found = { tone: toneOfLevel(health.level), link: ALERTS_LINK };
   if (raised.length === 0) return { ...found, text: 'The health check reports a problem.', detail: '' };
   // For an alert about a node or an application, `group` holds the name of that.
   const names = [...new Set(raised.map(({ group }) => group))].sort(byName);
@@ -246,17 +255,22 @@ function otherAlerts({ health, alerts, sums }: PulseFrame): Headline {
 }
 
 function stopped({ scope, by, reason }: StopAnswer): Headline {
-  const where =
-    scope.kind === 'all' ? 'everywhere' : `for ${scope.kind === 'idc' ? scope.site : scope.group}`;
   const detail = `${by} has stopped it${reason === '' ? '.' : `: ${reason}`}`;
-  return { tone: 'warning', text: `Automatic failover is stopped ${where}.`, detail, link: ALERTS_LINK };
+  return {
+    tone: 'warning',
+    text: `Automatic failover is stopped ${stopScopeText(scope)}.`,
+    detail,
+    link: ALERTS_LINK,
+  };
 }
 
 function warning(frame: PulseFrame): Headline | null {
   const { sums, stops, health } = frame;
   const wide = stops.find(({ scope }) => scope.kind !== 'group');
   if (wide !== undefined) return stopped(wide);
-  const all = troubleFirst(frame.groups).filter(({ level, move }) => level === 'warning' && move === null);
+  const all = troubleFirst(frame.groups).filter(
+    ({ level, move }) => toneOfLevel(level) === 'warning' && move === null,
+  );
   const groups = all.filter((group) => !lacksOnlyClosedIdc(group, frame));
   const [first] = groups;
   if (first === undefined && all.length > 0 && health.level !== 'critical') {
@@ -314,7 +328,7 @@ function well(frame: PulseFrame): Headline {
       link,
     };
   }
-  const { stop, loss, unknown } = sums.byNextFailure;
+  const { stop, loss } = sums.byNextFailure;
   const [risky] = troubleFirst(frame.groups);
   if (stop + loss > 0 && risky?.nextFailure != null) {
     const cost =
@@ -322,7 +336,10 @@ function well(frame: PulseFrame): Headline {
     const detail = riskText(risky);
     return { tone: 'ok', text: `All well, but one more failure ${cost}.`, detail, link: openLink(risky) };
   }
-  const isProven = unknown === 0 && stop + loss === 0 && outlivesAnySite(frame);
+  const costsNothing = Object.entries(sums.byNextFailure).every(
+    ([cost, groups]) => cost === 'nothing' || groups === 0,
+  );
+  const isProven = costsNothing && outlivesAnySite(frame);
   return { tone: 'ok', text: isProven ? 'All well. Any one site may be lost.' : 'All well.', detail: sizes };
 }
 

@@ -4,8 +4,8 @@
  */
 import type { BrokerSetRecordAnswer } from '../contract/broker-set-history.ts';
 import type { HistoryRecordAnswer } from '../contract/history.ts';
-import { unreachable } from '../core/primitives/assert.ts';
 import { isRoleStepOf, PROOF_NOTES, TAKES_WRITES } from '../core/primitives/stored-details.ts';
+import { openTable, unknownValueText } from '../core/primitives/unknown-values.ts';
 import { groupKeyOf } from './groups.ts';
 import { bytesText, capitalized, spaced, type Tone } from './words.ts';
 
@@ -73,20 +73,23 @@ const STEP_LABELS: ReadonlyMap<string, string> = new Map([
 
 type Reason = HistoryRecordAnswer['reason'] | BrokerSetRecordAnswer['reason'];
 
-const REASONS: Record<Reason, readonly [Story['cause'], string]> = {
-  masterLost: ['failure', 'Master lost'],
-  masterRestarted: ['failure', 'Master restarted'],
-  masterBack: ['failure', 'A master again'],
-  epochAhead: ['failure', 'A broker was ahead'],
-  promotionFailed: ['failure', 'Promotion failed'],
-  operatorFailover: ['failure', 'Forced failover'],
-  switchover: ['planned', 'Planned move'],
-  operator: ['planned', 'Planned move'],
-  drill: ['planned', 'Move of a drill'],
-  observed: ['planned', 'Moved by somebody else'],
-  adoption: ['firstMaster', 'Adopted'],
-  firstMaster: ['firstMaster', 'First master'],
-};
+const REASONS: Record<Reason, readonly [Story['cause'], string]> = openTable(
+  {
+    masterLost: ['failure', 'Master lost'],
+    masterRestarted: ['failure', 'Master restarted'],
+    masterBack: ['failure', 'A master again'],
+    epochAhead: ['failure', 'A broker was ahead'],
+    promotionFailed: ['failure', 'Promotion failed'],
+    operatorFailover: ['failure', 'Forced failover'],
+    switchover: ['planned', 'Planned move'],
+    operator: ['planned', 'Planned move'],
+    drill: ['planned', 'Move of a drill'],
+    observed: ['planned', 'Moved by somebody else'],
+    adoption: ['firstMaster', 'Adopted'],
+    firstMaster: ['firstMaster', 'First master'],
+  },
+  (reason) => ['failure', capitalized(spaced(reason))],
+);
 
 /** Whether the home page expands this story automatically: a failure that moves a master, or needs an operator. */
 export const isNews = ({ cause, state }: Story): boolean => cause === 'failure' && state !== 'over';
@@ -176,7 +179,7 @@ function lossOfElection(record: BrokerSetRecordAnswer): Conclusion {
     const detail = 'The old master could acknowledge only messages that its successor has.';
     return { tone: 'ok', text: 'No acknowledged message was lost.', detail };
   }
-  if (loss === 'unknown' || (bytes === null && !unsafe)) return unknownLoss(record);
+  if (loss !== undefined || (bytes === null && !unsafe)) return unknownLoss(record);
   if (unsafe) return unprovenLoss({ predictedBytes: bytes, measuredBytes: null }, '');
   const beyond =
     bytes === null || bytes === '0' ? '' : ` The old master was seen with ${bytesText(bytes)} more.`;
@@ -229,7 +232,7 @@ function endOf(record: HistoryRecordAnswer): Pick<Story, 'state' | 'conclusion'>
     case 'carriedOut':
       return said('over', 'quiet', 'A later record shows the outcome.');
     default:
-      return unreachable(record.outcome);
+      return said('over', 'warning', `The outcome is ${unknownValueText(record.outcome)}.`);
   }
 }
 

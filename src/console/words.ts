@@ -1,6 +1,9 @@
 /** Formats figures for the page. An unknown figure is shown as a dash, never as 0. */
+
+import type { StopAnswer } from '../contract/stops.ts';
 import { entryOf } from '../core/alerts/catalogue.ts';
 import { counted, durationText } from '../core/primitives/figure-text.ts';
+import { unknownValueText } from '../core/primitives/unknown-values.ts';
 
 export const UNKNOWN = '–';
 
@@ -11,6 +14,16 @@ const DAY_MS = 86_400_000;
  * the status is unknown or neutral.
  */
 export type Tone = 'ok' | 'busy' | 'warning' | 'critical' | 'quiet';
+
+/** The tone of a level of health or of a severity. One that a later release has added is shown as a warning. */
+export const toneOfLevel = (level: string): Tone =>
+  level === 'ok' || level === 'critical' ? level : 'warning';
+
+export function stopScopeText(scope: StopAnswer['scope']): string {
+  if (scope.kind === 'all') return 'everywhere';
+  if (scope.kind === 'idc') return `for ${scope.site}`;
+  return `for ${scope.kind === 'group' ? scope.group : unknownValueText(scope)}`;
+}
 
 export const numberText = (count: number | bigint): string => count.toLocaleString('en-US');
 

@@ -8,7 +8,7 @@ import {
   WITHHELD,
 } from '../core/primitives/applications.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
-import { TOPIC_NEAR_RULES } from './choices.ts';
+import { CHANGE_OUTCOMES, TOPIC_NEAR_RULES } from './choices.ts';
 import { consumerGroupDeclarationSchema } from './consumer-groups.ts';
 import { bare, type EndpointEntry, none, ofCluster, read, remove, write } from './endpoint-shapes.ts';
 import { errorAnswerSchema } from './errors.ts';
@@ -322,7 +322,7 @@ export const changeSchema = z.object({
       "The external cluster that the topic leaves. After the move, that cluster refuses the writes of the topic's other producers.",
   }),
   strandsClients: strandsClientsSchema,
-  outcome: z.enum(['done', 'begun', 'failed', 'skipped']).optional().meta({
+  outcome: z.enum(CHANGE_OUTCOMES).optional().meta({
     description:
       'The result of the change. It is absent in a plan and for the action `keep`. `begun` means that a change of queues continues in the background. `skipped` means that the change was not tried, because an earlier one failed.',
   }),

@@ -41,6 +41,9 @@ export const STOCK_STRATEGIES = [
   'MACHINE_ROOM_NEARBY-AVG_BY_CIRCLE',
 ] as const;
 
+/** How one change of an apply has ended. */
+export const CHANGE_OUTCOMES = ['done', 'begun', 'failed', 'skipped'] as const;
+
 /** Where the users of Redis servers without an `aclfile` are declared. */
 export const USERS_IN = ['main-file', 'include', 'include-except-default'] as const;
 

@@ -1,8 +1,6 @@
 /** The one shape of every answer that is not a success. */
 import { z } from 'zod';
-import { REFUSAL_MEANINGS, type RefusalCode } from '../core/primitives/refusal.ts';
-
-const isRefusalCode = (text: string): text is RefusalCode => Object.hasOwn(REFUSAL_MEANINGS, text);
+import { isRefusalCode, REFUSAL_MEANINGS, type RefusalCode } from '../core/primitives/refusal.ts';
 
 /** Every refusal code, sorted, with its meaning in REFUSAL_MEANINGS. */
 export const REFUSAL_CODES: readonly RefusalCode[] = Object.keys(REFUSAL_MEANINGS)

@@ -115,7 +115,7 @@ export const changeListAnswerSchema = z.object({
         'returnRuleSet',
       ]),
       /**
-       * The real kind of a change that `change` cannot name. Released clients refuse unknown values of `change`, so
+       * The real kind of a change that `change` cannot name. Clients before 0.5.0 refuse unknown values of `change`, so
        * that field says `groupSet` for all newer kinds.
        */
       kind: z.string().optional(),

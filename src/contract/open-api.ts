@@ -5,6 +5,7 @@ import { PERMISSIONS, rolesText } from '../core/access/roles.ts';
 import { REFUSAL_MEANINGS, type RefusalCode } from '../core/primitives/refusal.ts';
 import { ENDPOINT_ACCESS, ENDPOINTS, type Endpoint, type EndpointName } from './endpoints.ts';
 import { errorAnswerSchema, REFUSAL_CODES } from './errors.ts';
+import { UNKNOWN_VALUES } from './open-enumerations.ts';
 
 type JsonObject = { readonly [name: string]: unknown };
 
@@ -39,7 +40,7 @@ export function openApiDocument({ version, statusOf }: OpenApiOptions): JsonObje
     info: {
       title: 'pollux',
       version,
-      description: `Control plane of a message platform over two datacentres.\n\n${OTHER_METHODS}\n\n${refusalTable(statusOf)}`,
+      description: `Control plane of a message platform over two datacentres.\n\n${OTHER_METHODS}\n\n${UNKNOWN_VALUES}\n\n${refusalTable(statusOf)}`,
     },
     paths,
     components: {

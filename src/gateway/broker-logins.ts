@@ -1,5 +1,6 @@
 /** Tries the gateway's login at the brokers of a route, each time on a new connection. */
 import type { RouteAnswer } from '../contract/routes.ts';
+import { isKnownKind } from '../core/primitives/broker-kinds.ts';
 import { LOGIN_CHECKS } from '../sdk/external/logins.ts';
 import type { LoginOutcome } from '../sdk/external/port.ts';
 import type { ProducerOptions } from '../sdk/producer.ts';
@@ -61,7 +62,8 @@ export function loginTargetsOf(
       },
     }),
   );
-  const clusters = (external?.clusters ?? []).map(
+  const known = (external?.clusters ?? []).filter(({ kind }) => isKnownKind(kind));
+  const clusters = known.map(
     (cluster): LoginTarget => ({
       name: cluster.name,
       topic,

@@ -2,6 +2,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { z } from 'zod';
 import { groupBy, sum } from '../core/primitives/lists.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
+import { openTable } from '../core/primitives/unknown-values.ts';
 import { REFUSAL_STATUS, refusalOfIssues } from '../http/refusals.ts';
 import type { SendOutcome } from '../sdk/send-outcome.ts';
 import type { BrokerHealth } from './broker-health.ts';
@@ -41,9 +42,12 @@ export function parse<Schema extends z.ZodType>(
     : { ok: false, refusal: refusalOfIssues(part, input, parsed.error.issues) };
 }
 
+/** The gateway passes a node's refusal on. If it does not know the code, it answers with 502 Bad Gateway. */
+export const GATEWAY_STATUS = openTable(REFUSAL_STATUS, () => 502);
+
 function statusOf(outcome: SendOutcome): number {
   if (outcome.kind !== 'refused') return outcome.kind === 'acknowledged' ? 200 : REFUSAL_STATUS.timedOut;
-  return REFUSAL_STATUS[
+  return GATEWAY_STATUS[
     outcome.code === 'closed' || outcome.code === 'aborted' ? 'overloaded' : outcome.code
   ];
 }

@@ -1,6 +1,7 @@
 /** The gateway's OpenAPI description. Generators of clients make a class of each named schema, so the names must stay. */
 import { z } from 'zod';
 import { errorAnswerSchema } from '../contract/errors.ts';
+import { UNKNOWN_VALUES } from '../contract/open-enumerations.ts';
 import { must } from '../core/primitives/assert.ts';
 import { OPERATIONS, outcomeSchema, outcomesSchema, receivedSchema, sendSchemas } from './operations.ts';
 
@@ -99,7 +100,7 @@ export function openApiOf(version: string) {
   });
   return {
     openapi: '3.1.0',
-    info: { title: 'pollux gateway', version },
+    info: { title: 'pollux gateway', version, description: UNKNOWN_VALUES },
     paths: Object.fromEntries(paths),
     security: [{ token: [] }],
     components: {

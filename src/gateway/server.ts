@@ -22,7 +22,14 @@ import type { BrokerLogins } from './broker-logins.ts';
 import { type Caller, Callers } from './callers.ts';
 import { type ClientOptions, Clients } from './clients.ts';
 import { Forwarding } from './forwarding.ts';
-import { type Answer, HANDLERS, type HandlerPorts, parse, takeForwarded } from './handlers.ts';
+import {
+  type Answer,
+  GATEWAY_STATUS,
+  HANDLERS,
+  type HandlerPorts,
+  parse,
+  takeForwarded,
+} from './handlers.ts';
 import { GATEWAY_LIMITS } from './limits.ts';
 import { gatewayMetrics } from './metrics.ts';
 import { openApiOf } from './open-api.ts';
@@ -60,7 +67,7 @@ function answerPlainClients({ server }: FastifyInstance, checks: HealthChecks): 
 function respond(reply: FastifyReply, answer: Result<Answer>): number {
   const { status, body } = answer.ok
     ? answer.value
-    : { status: REFUSAL_STATUS[answer.refusal.code], body: { error: answer.refusal } };
+    : { status: GATEWAY_STATUS[answer.refusal.code], body: { error: answer.refusal } };
   if (status === REFUSAL_STATUS.unauthorized) reply.header('www-authenticate', 'Bearer');
   if (status === REFUSAL_STATUS.rateLimited || status === REFUSAL_STATUS.overloaded)
     reply.header('retry-after', '1');

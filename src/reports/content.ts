@@ -5,6 +5,7 @@ import type { RotationPlanAnswer } from '../contract/rotations.ts';
 import { counted, durationText } from '../core/primitives/figure-text.ts';
 import { sizeText } from '../core/primitives/size-text.ts';
 import { whyMoveIsUnmeasured } from '../core/primitives/stored-details.ts';
+import { openTable } from '../core/primitives/unknown-values.ts';
 
 type Tone = 'good' | 'warning' | 'bad' | 'quiet';
 export type Cell = { readonly text: string; readonly tone: Tone | null };
@@ -41,36 +42,45 @@ const timeOfDay = (wallMs: number | null): string => (wallMs === null ? '' : dat
 const knownDuration = (durationMs: number | null): string =>
   durationMs === null ? '' : durationText(Math.round(durationMs));
 
-export const KIND_NAMES = { redis: 'Redis', http: 'HTTP', rocketmq: 'RocketMQ' } as const;
+export const KIND_NAMES = openTable({ redis: 'Redis', http: 'HTTP', rocketmq: 'RocketMQ' }, String);
 
-const STATES: Readonly<Record<ReportSummary['state'] | ReportStep['state'], Cell>> = {
-  waiting: cell('waiting', 'quiet'),
-  running: cell('running', 'warning'),
-  paused: cell('paused', 'bad'),
-  goingBack: cell('going back', 'warning'),
-  completed: cell('completed', 'good'),
-  incomplete: cell('incomplete', 'bad'),
-  aborted: cell('aborted', 'warning'),
-  skipped: cell('skipped', 'quiet'),
-};
+const STATES: Readonly<Record<ReportSummary['state'] | ReportStep['state'], Cell>> = openTable(
+  {
+    waiting: cell('waiting', 'quiet'),
+    running: cell('running', 'warning'),
+    paused: cell('paused', 'bad'),
+    goingBack: cell('going back', 'warning'),
+    completed: cell('completed', 'good'),
+    incomplete: cell('incomplete', 'bad'),
+    aborted: cell('aborted', 'warning'),
+    skipped: cell('skipped', 'quiet'),
+  },
+  (state) => cell(state, 'warning'),
+);
 
-const MOVE_STATES: Readonly<Record<ReportGroup['moves'][number]['state'], Cell>> = {
-  waiting: cell('waiting', 'quiet'),
-  moving: cell('moving', 'warning'),
-  moved: cell('moved', 'good'),
-  failed: cell('failed', 'bad'),
-  notBegun: cell('not begun', 'warning'),
-  takenBack: cell('taken back', 'warning'),
-};
+const MOVE_STATES: Readonly<Record<ReportGroup['moves'][number]['state'], Cell>> = openTable(
+  {
+    waiting: cell('waiting', 'quiet'),
+    moving: cell('moving', 'warning'),
+    moved: cell('moved', 'good'),
+    failed: cell('failed', 'bad'),
+    notBegun: cell('not begun', 'warning'),
+    takenBack: cell('taken back', 'warning'),
+  },
+  (state) => cell(state, 'warning'),
+);
 
-export const PAUSE_CAUSES: Readonly<Record<DrillReport['pauses'][number]['cause'], string>> = {
-  operator: 'an operator',
-  stall: 'stalled acknowledgements',
-  lag: 'lag',
-  failure: 'a real failure',
-  programErrors: 'errors of programs',
-  stopped: 'a stop of automatic action',
-};
+export const PAUSE_CAUSES: Readonly<Record<DrillReport['pauses'][number]['cause'], string>> = openTable(
+  {
+    operator: 'an operator',
+    stall: 'stalled acknowledgements',
+    lag: 'lag',
+    failure: 'a real failure',
+    programErrors: 'errors of programs',
+    stopped: 'a stop of automatic action',
+  },
+  String,
+);
 
 export const stateOf = ({ state }: Pick<ReportSummary | ReportStep, 'state'>): Cell => STATES[state];
 
@@ -79,7 +89,10 @@ export const isMeasured = ({ groups }: RotationPlanAnswer): boolean =>
   groups.every(({ to, predictedGapMs }) => to === null || predictedGapMs !== null);
 
 export const stepName = ({ kind, idc }: Pick<ReportStep, 'kind' | 'idc'>): string =>
-  ({ evacuation: `evacuate ${idc}`, hold: `hold ${idc} empty`, return: `return to ${idc}` })[kind];
+  openTable(
+    { evacuation: `evacuate ${idc}`, hold: `hold ${idc} empty`, return: `return to ${idc}` },
+    () => `${kind} ${idc}`,
+  )[kind];
 
 export const groupName = ({ cluster, group }: Pick<ReportGroup, 'cluster' | 'group'>): string =>
   `${cluster}/${group}`;

@@ -5,6 +5,7 @@ import type { BrokerDetails, ConsumerDetails, TopicDetails } from '../contract/d
 import type { FlowDetailAnswer } from '../contract/flows.ts';
 import { brokersText } from '../core/primitives/figure-text.ts';
 import { groupBy, sortedBy } from '../core/primitives/lists.ts';
+import { openTable } from '../core/primitives/unknown-values.ts';
 
 /**
  * One cell of a table. Null means that the value is unknown. A time is formatted by the command line or the
@@ -64,19 +65,19 @@ const transactionTable = ({ openTransactions }: TopicDetails): DetailTable => ({
 type Partition = TopicDetails['partitions'][number];
 
 function replicaRow({ group, queue, replicas }: Partition): DetailCell[] {
-  const brokersIn = (...states: Partition['replicas'][number]['state'][]): string =>
+  const brokersIn = (isWanted: (state: Partition['replicas'][number]['state']) => boolean): string =>
     replicas
-      .filter(({ state }) => states.includes(state))
+      .filter(({ state }) => isWanted(state))
       .map(({ broker, idc, state }) => {
         const remark = state === 'down' ? 'down' : idc;
         return remark === null ? `broker ${broker}` : `broker ${broker} (${remark})`;
       })
       .join(', ');
-  const lacking = brokersIn('outOfSync', 'down');
+  const lacking = brokersIn((state) => state !== 'leader' && state !== 'inSync');
   return [
     `${group} ${queue}`,
-    brokersIn('leader') || { warning: 'none' },
-    brokersIn('inSync') || 'none',
+    brokersIn((state) => state === 'leader') || { warning: 'none' },
+    brokersIn((state) => state === 'inSync') || 'none',
     lacking === '' ? 'none' : { warning: lacking },
   ];
 }
@@ -150,11 +151,14 @@ const DIFFERENCES: Readonly<
     BrokerDetails['settings'][number]['difference'],
     { readonly rank: number; readonly cell: DetailCell }
   >
-> = {
-  unexpected: { rank: 0, cell: { warning: 'differs' } },
-  expected: { rank: 1, cell: "each broker's own" },
-  none: { rank: 2, cell: 'same' },
-};
+> = openTable(
+  {
+    unexpected: { rank: 0, cell: { warning: 'differs' } },
+    expected: { rank: 1, cell: "each broker's own" },
+    none: { rank: 2, cell: 'same' },
+  },
+  (warning) => ({ rank: 0, cell: { warning } }),
+);
 
 export function brokerTables({
   brokers,

@@ -3,16 +3,20 @@ import { counted } from '../core/primitives/figure-text.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import type { Delivery, MessageLife } from '../core/primitives/message-life.ts';
 import { exactDuration } from '../core/primitives/quantities.ts';
+import { openTable } from '../core/primitives/unknown-values.ts';
 
-export const DELIVERY_WORDS: Readonly<Record<Delivery['state'], string>> = {
-  waiting: 'waits',
-  held: 'is held',
-  retrying: 'is retried',
-  dead: 'is dead',
-  acknowledged: 'is acknowledged',
-  skipped: 'was skipped',
-  unknown: 'not known',
-};
+export const DELIVERY_WORDS: Readonly<Record<Delivery['state'], string>> = openTable(
+  {
+    waiting: 'waits',
+    held: 'is held',
+    retrying: 'is retried',
+    dead: 'is dead',
+    acknowledged: 'is acknowledged',
+    skipped: 'was skipped',
+    unknown: 'not known',
+  },
+  String,
+);
 
 export const NOT_FOUND_TEXT =
   'No such message was found. It may never have been written, or be outside the range. Retention or a change of queues may have removed it, or a failover may have cut it off before any acknowledgement. An archive keeps messages for longer than the brokers: see docs/guides/archive.md.';

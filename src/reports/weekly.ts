@@ -2,17 +2,21 @@
 import type { WeeklyReportAnswer } from '../contract/weekly-report.ts';
 import { counted, durationText } from '../core/primitives/figure-text.ts';
 import { FINDING_TITLES, type FindingKind, WEEK_MS } from '../core/primitives/finding-kinds.ts';
+import { openTable } from '../core/primitives/unknown-values.ts';
 import { type Cell, cell, columns, dateAndTime, type ReportContent, type ReportTable } from './content.ts';
 
-const TONES: Readonly<Record<FindingKind, Cell['tone']>> = {
-  barredClient: 'bad',
-  slowSending: 'warning',
-  slowHandling: 'warning',
-  unreadTopic: 'warning',
-  largeMessages: null,
-  oldClient: null,
-  unusedTopic: null,
-};
+const TONES: Readonly<Record<FindingKind, Cell['tone']>> = openTable(
+  {
+    barredClient: 'bad',
+    slowSending: 'warning',
+    slowHandling: 'warning',
+    unreadTopic: 'warning',
+    largeMessages: null,
+    oldClient: null,
+    unusedTopic: null,
+  },
+  () => 'warning',
+);
 
 const rateText = (perSecond: number | null): string =>
   perSecond === null ? '' : perSecond.toFixed(perSecond < 10 ? 1 : 0);

@@ -125,11 +125,11 @@ export async function askNode<Answer>(
     const value: unknown = JSON.parse(text);
     if (!response.ok) {
       const { errorAnswerSchema } = await import('../contract/errors.ts');
-      const refusal = errorAnswerSchema.safeParse(value);
+      const refusal = await parseAnswer(errorAnswerSchema, value);
       if (!refusal.success) return unreachable(`status ${response.status}`);
       return { kind: 'refused', refusal: toRefusal(refusal.data.error) };
     }
-    const answer = answerSchema.safeParse(value);
+    const answer = await parseAnswer(answerSchema, value);
     if (answer.success) return { kind: 'answered', answer: answer.data };
     const [issue] = answer.error.issues;
     const field = issue?.path?.join('.');
@@ -141,6 +141,14 @@ export async function askNode<Answer>(
   } finally {
     for (const end of ends) end?.removeEventListener('abort', abort);
   }
+}
+
+/** Accepts values of enumerations that a later release has added. The schema for that is derived only if it is needed. */
+async function parseAnswer<Answer>(schema: AnswerSchema<Answer>, value: unknown) {
+  const parsed = schema.safeParse(value);
+  if (parsed.success) return parsed;
+  const { withOpenEnumerations } = await import('../contract/open-enumerations.ts');
+  return withOpenEnumerations(schema).safeParse(value);
 }
 
 const toRefusal = ({ code, message, field, expected }: ErrorAnswer['error']): Refusal => ({

@@ -8,7 +8,9 @@ import { chooseQueue, type QueueChoice } from '../brokers/streams/client/queue-c
 import { needsFence, writeCommand } from '../brokers/streams/client/write-command.ts';
 import type { RouteAnswer } from '../contract/routes.ts';
 import { nameSchema } from '../contract/scalars.ts';
+import { unknownKindRefusal } from '../core/primitives/broker-kinds.ts';
 import { commandLine } from '../core/primitives/command-line.ts';
+import { allowsWrites } from '../core/primitives/permissions.ts';
 import { type Result, refused } from '../core/primitives/refusal.ts';
 import { ORIGIN_FIELD } from '../core/streams/origin.ts';
 import { OUTDATED_ROUTE } from '../core/streams/queue-changes.ts';
@@ -127,14 +129,15 @@ export class SendAttempts {
 
   /** The route of an idle topic is not polled, so it can show a stop of the writes that ended long ago. */
   #mayHaveReopened(route: RouteAnswer): boolean {
-    if (route.permission !== 'read') return false;
+    if (allowsWrites(route.permission)) return false;
     return Date.now() - (this.#confirmedWallMs.get(route) ?? 0) >= SDK_LIMITS.readOnlyRouteMs;
   }
 
   /** Makes one attempt for each message. Those for one broker group use one connection, so that they share a WAIT. */
   #attempt(call: Call, sends: readonly Send[], route: RouteAnswer): Promise<unknown> {
     const cluster = route.external?.clusters.find(({ writable }) => writable);
-    if (cluster !== undefined) return this.#attemptExternal(call, sends, route, cluster);
+    if (cluster !== undefined && allowsWrites(route.permission))
+      return this.#attemptExternal(call, sends, route, cluster);
     const obstacle = sends.some(({ message }) => message.delayMs > 0) ? this.#session.delayRefusal : null;
     const { origin } = this.#session;
     const channels: WriteChannel[] = [];
@@ -169,6 +172,11 @@ export class SendAttempts {
     route: RouteAnswer,
     cluster: RouteCluster,
   ): Promise<void> {
+    const unknownKind = unknownKindRefusal(route.topic, cluster.kind);
+    if (unknownKind !== null) {
+      for (const send of sends) refuse(send, unknownKind);
+      return;
+    }
     const writer = this.#external.of(cluster, route);
     const late = new AbortController();
     const timer = setTimeout(() => late.abort(), Math.max(0, call.deadlineMs - performance.now()));

@@ -26,6 +26,7 @@ test('the complete period ends before the oldest waiting message, and does not g
     { flows: { flows: [], problems: [] } },
     { flows: { flows: [FLOW], problems: [{ group: 'east' }] } },
     { flows: { flows: [{ ...FLOW, oldestAgeMs: null }], problems: [] } },
+    { flows: { flows: [{ ...FLOW, kind: 'ofALaterRelease' }], problems: [] } },
     { alerts: { alerts: [], stale: true } },
     { clients: [] },
   ])

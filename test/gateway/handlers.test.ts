@@ -186,3 +186,15 @@ test('a gateway that stops refuses new work, and still takes the receipts of wha
   await stopped;
   assert.equal(await redis.pending(), 0);
 });
+
+test('a refusal with a code of a later release is passed on with the status 502', async (t) => {
+  const { node, open } = await startGatewayStage(t);
+  const gateway = await open();
+  const token = { name: 'shop', by: 'shop', role: 'client', scope: ['default/shop'], expiresWallMs: null };
+  node.answerWith(({ url }) =>
+    url.pathname === '/v1/caller'
+      ? json({ token, readsNeedToken: true })
+      : json({ error: { code: 'quotaSpent', message: 'The quota is spent.' } }, 409),
+  );
+  assert.match(textOf(await gateway.call('send', { body: 'x' })), /^502 .*"quotaSpent"/);
+});

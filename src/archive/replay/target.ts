@@ -1,5 +1,6 @@
 /** The way to the topic that gets a replay. It is that of every producer, so grants and rate limits apply. */
 import type { RouteAnswer } from '../../contract/routes.ts';
+import { allowsWrites } from '../../core/primitives/permissions.ts';
 import { type Result, refused } from '../../core/primitives/refusal.ts';
 import { Producer } from '../../sdk/producer.ts';
 import { RouteClient } from '../../sdk/route-client.ts';
@@ -13,7 +14,7 @@ const APPLICATION = 'pollux-replay';
 export async function writableRoute(access: SdkAccess, topic: string): Promise<Result<RouteAnswer>> {
   const route = await new RouteClient(access).refresh(topic);
   if (!route.ok) return route;
-  if (route.value.permission === 'read')
+  if (!allowsWrites(route.value.permission))
     return refused('notPermitted', `Topic ${topic} is read-only, so nothing can be replayed to it.`);
   return route.value.writers === undefined ? route : new WriteGrants(APPLICATION, access).check(route.value);
 }

@@ -1,6 +1,7 @@
 /** What the tier knows about the archive's consumer group: how far the group has read, and which messages it has lost. */
 import type { AnswerOf } from '../../contract/endpoints.ts';
 import type { RouteAnswer } from '../../contract/routes.ts';
+import { isKnownKind } from '../../core/primitives/broker-kinds.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { repositionedGroup } from '../../core/primitives/stored-details.ts';
 import { LOSS_ALERTS } from '../../core/topics/flows/losses.ts';
@@ -53,7 +54,7 @@ export function acknowledgedUntil(view: TierView, { topic, groups, external }: R
   const isRead = membersOf(view, topic).length > 0;
   if (flow === undefined || lacksSample || !isRead || view.alerts.stale) return null;
   const oldestAgeMs = flow.backlog === 0 ? 0 : flow.oldestAgeMs;
-  if (oldestAgeMs === null) return null;
+  if (oldestAgeMs === null || !isKnownKind(flow.kind)) return null;
   return Math.max(0, view.askedWallMs - flow.sampledMsAgo - oldestAgeMs - FETCHED_MS[flow.kind]);
 }
 

@@ -1,29 +1,39 @@
 /** The changes of an application's plan as a diff. */
 import type { ApplicationChange } from '../../contract/applications.ts';
-import { outcomeOfChange } from '../../contract/change-outcome.ts';
+import { hasUnknownOutcome, outcomeOfChange } from '../../contract/change-outcome.ts';
 import { withoutSharedNotes } from '../../contract/shared-notes.ts';
 import { optionsText } from '../../core/primitives/command-line.ts';
+import { openTable } from '../../core/primitives/unknown-values.ts';
 import { stateText } from '../apply-outcome.ts';
 import { lineList, type Paint } from '../terminal.ts';
 
-const NOUNS = { application: 'application', topic: 'topic', consumerGroup: 'consumer group' } as const;
+const NOUNS = openTable(
+  { application: 'application', topic: 'topic', consumerGroup: 'consumer group' },
+  String,
+);
 
-const ACTIONS = {
-  create: { sign: '+', brush: 'good' },
-  update: { sign: '~', brush: 'warning' },
-  adopt: { sign: '~', brush: 'warning' },
-  remove: { sign: '-', brush: 'bad' },
-  keep: { sign: '=', brush: 'quiet' },
-} as const;
+const ACTIONS = openTable(
+  {
+    create: { sign: '+', brush: 'good' },
+    update: { sign: '~', brush: 'warning' },
+    adopt: { sign: '~', brush: 'warning' },
+    remove: { sign: '-', brush: 'bad' },
+    keep: { sign: '=', brush: 'quiet' },
+  },
+  () => ({ sign: '?', brush: 'warning' }),
+);
 
-const OUTCOMES = {
-  done: 'done',
-  begun: 'begun, and continues in the background',
-  stored: 'stored, and waits for a master',
-  failed: 'FAILED',
-  unknown: stateText('unknown'),
-  skipped: 'not tried',
-} as const;
+const OUTCOMES = openTable(
+  {
+    done: 'done',
+    begun: 'begun, and continues in the background',
+    stored: 'stored, and waits for a master',
+    failed: 'FAILED',
+    unknown: stateText('unknown'),
+    skipped: 'not tried',
+  },
+  String,
+);
 
 export const subjectOf = ({ kind, name }: ApplicationChange): string => `${NOUNS[kind]} ${name}`;
 
@@ -41,7 +51,10 @@ function changeLines(paint: Paint, change: ApplicationChange): string[] {
     action === 'keep' ? `kept, although the file no longer lists it; ${removal} removes it` : action;
   const head = `${sign} ${subjectOf(change)}: ${verb}${outcome === undefined ? '' : ` (${OUTCOMES[outcome]})`}`;
   const details = [...change.fields.map((field) => fieldLine(paint, field)), ...change.notes];
-  return [paint[outcome === 'failed' ? 'bad' : brush](head), ...details.map((line) => `    ${line}`)];
+  return [
+    paint[outcome === 'failed' || hasUnknownOutcome(change) ? 'bad' : brush](head),
+    ...details.map((line) => `    ${line}`),
+  ];
 }
 
 export const isChange = ({ action }: ApplicationChange): boolean => action !== 'keep';

@@ -3,11 +3,12 @@
  * code from these results.
  */
 import type { ApplicationChange } from '../../contract/applications.ts';
+import { hasUnknownOutcome } from '../../contract/change-outcome.ts';
 import type { AnswerOf } from '../../contract/endpoints.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
 import { AFTER_UNKNOWN_OUTCOME, stateAfter, stateText } from '../apply-outcome.ts';
-import { EXIT, type Outcome } from '../outcome.ts';
+import { EXIT, failed, type Outcome } from '../outcome.ts';
 import { lineList, type Paint } from '../terminal.ts';
 import { approvedGrantLines, consentLines } from './grant-text.ts';
 import { isChange, planText, subjectOf } from './plan-text.ts';
@@ -48,6 +49,8 @@ export function planReport(
   };
 }
 
+const UNKNOWN_OUTCOME = 'the node reports an outcome that this release of the command does not know';
+
 export function applyReport(target: Target, answer: AdminAnswer<AnswerOf<'applicationApply'>>): Report {
   if (!answer.ok)
     return {
@@ -58,6 +61,8 @@ export function applyReport(target: Target, answer: AdminAnswer<AnswerOf<'applic
     };
   const { changes, request } = answer.value;
   if (request !== undefined) return { ...answer.value, target, state: 'requested' };
+  if (changes.some(hasUnknownOutcome))
+    return { ...answer.value, target, state: 'unknown', failure: failed('outcomeUnknown', UNKNOWN_OUTCOME) };
   const [broken, ...alsoBroken] = changes.filter(({ refusal }) => refusal !== undefined);
   if (broken?.refusal === undefined)
     return { ...answer.value, target, state: changes.some(isChange) ? 'applied' : 'unchanged' };
@@ -76,6 +81,7 @@ export const skippedReport = ({ target }: Report): Report => ({ target, state: '
 /** Whether the tier has committed all changes. A RocketMQ master may still be waiting for some of them. */
 const isCommitted = ({ changes, request }: Report): boolean =>
   request === undefined &&
+  changes?.some(hasUnknownOutcome) !== true &&
   changes?.every(({ outcome, isStored }) => outcome !== 'failed' || isStored) === true;
 
 const mayHaveChanged = ({ state, changes }: Report): boolean =>

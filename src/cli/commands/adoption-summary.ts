@@ -6,6 +6,9 @@ import { firstNames, sortedBy } from '../../core/primitives/lists.ts';
 import { facts, lineList, type Paint, section, table } from '../terminal.ts';
 import { problemsOf, withoutMajorityLines } from './group-add.ts';
 
+/** Any other outcome of a failure counts as a risk, also one that a later release has added. */
+const LOSSLESS_OUTCOMES: readonly string[] = ['zeroLoss', 'writesGoOn', 'shortage', 'stop'];
+
 /** How many groups or servers are named beside a finding that they share. */
 const NAMES_SHOWN = 5;
 
@@ -88,7 +91,7 @@ export function adoptionSummary(
   );
   const risks = inspected.flatMap(({ group, plan }) =>
     plan.survives
-      .filter(({ outcome }) => outcome === 'loss')
+      .filter(({ outcome }) => !LOSSLESS_OUTCOMES.includes(outcome))
       .map(({ failure }) => ({ subject: group, text: `can lose writes with the loss of: ${failure}` })),
   );
   const withoutMajority = inspected.map(({ group, plan }) => ({

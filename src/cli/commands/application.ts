@@ -5,6 +5,7 @@ import type { ApplicationSummary } from '../../contract/applications.ts';
 import { SERVICE_CLASSES } from '../../core/primitives/applications.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { byText, firstNames } from '../../core/primitives/lists.ts';
+import { openTable } from '../../core/primitives/unknown-values.ts';
 import { exportFile } from '../applications/export.ts';
 import { approvedGrantComments } from '../applications/grant-text.ts';
 import { collect } from '../option-values.ts';
@@ -16,9 +17,10 @@ import { objectionToRefusing } from './consumer-group.ts';
 import { requests } from './requests.ts';
 
 const healthText = (paint: Paint, { health, alerts }: ApplicationSummary): string =>
-  ({ healthy: paint.good, warning: paint.warning, critical: paint.bad, unknown: paint.quiet })[health](
-    alerts.length === 0 ? health : `${health}: ${alerts.join(', ')}`,
-  );
+  openTable(
+    { healthy: paint.good, warning: paint.warning, critical: paint.bad, unknown: paint.quiet },
+    () => paint.warning,
+  )[health](alerts.length === 0 ? health : `${health}: ${alerts.join(', ')}`);
 
 type Policy = { readonly requiresApplication: boolean; readonly requiresApproval?: true | undefined };
 

@@ -6,6 +6,7 @@ import type { BrokerSetDetail, BrokerSetSummary } from '../../contract/broker-se
 import { BROKER_SET_POLICIES, ON_SHORTAGE } from '../../contract/choices.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
+import { openTable } from '../../core/primitives/unknown-values.ts';
 import { brokerFactText, brokerTables } from '../../reports/details.ts';
 import { orFail } from '../ask.ts';
 import { withDetails } from '../details.ts';
@@ -311,7 +312,9 @@ function detectionText({ brokers }: BrokerSetDetail, setMs: number): string {
 
 function headText(paint: Paint, set: BrokerSetDetail): string {
   const { controlled } = set;
-  const mark = { asRegistered: 'as registered', wiped: 'wiped', added: 'added' } as const;
+  const mark = openTable({ asRegistered: 'as registered', wiped: 'wiped', added: 'added' }, (permission) =>
+    paint.warning(permission),
+  );
   const registered = set.writePermission === null ? 'no' : `yes, with ${set.topics} topics`;
   const automatic = controlled?.automaticStopped === true ? paint.warning('stopped') : 'on';
   return facts([
@@ -345,12 +348,15 @@ function headText(paint: Paint, set: BrokerSetDetail): string {
 }
 
 function brokerTable(paint: Paint, { brokers }: BrokerSetDetail): string {
-  const roles = {
-    master: 'master',
-    inSync: 'in sync',
-    outside: 'outside',
-    registered: 'registered',
-  } as const;
+  const roles = openTable(
+    {
+      master: 'master',
+      inSync: 'in sync',
+      outside: 'outside',
+      registered: 'registered',
+    },
+    (role) => paint.warning(role),
+  );
   const furthest = brokers.find(({ role }) => role === 'master')?.heartbeat?.maxOffset ?? null;
   return table(
     paint,

@@ -5,6 +5,7 @@ import type { ConsumerGroupAnswer } from '../../contract/consumer-groups.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { exactDuration } from '../../core/primitives/quantities.ts';
+import { openTable } from '../../core/primitives/unknown-values.ts';
 import { pauseScopeText } from '../../core/streams/pauses.ts';
 import { DEFAULT_RETRY_POLICY, type RetryPolicy } from '../../core/streams/session-messages.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
@@ -163,7 +164,9 @@ const retryFacts = (retry: RetryPolicy): [name: string, value: string][] => [
   ],
   [
     'ordered queues',
-    retry.whenOrdered === 'wait' ? 'wait, and go on trying' : 'put the message aside, and go on',
+    openTable({ wait: 'wait, and go on trying', putAside: 'put the message aside, and go on' }, String)[
+      retry.whenOrdered
+    ],
   ],
 ];
 

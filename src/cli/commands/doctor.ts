@@ -7,6 +7,7 @@ import { counted } from '../../core/primitives/figure-text.ts';
 import { LEAST_FREE_DISK_BYTES } from '../../core/primitives/limits.ts';
 import { firstNames } from '../../core/primitives/lists.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
+import { openTable } from '../../core/primitives/unknown-values.ts';
 import { AdminClient } from '../../sdk/admin-client.ts';
 import { isRefusedWith, orFail } from '../ask.ts';
 import { askForStatus } from '../ask-for-status.ts';
@@ -287,15 +288,18 @@ function checksOf(
 }
 
 const levelOf = ({ findings }: Check): Finding['level'] | 'ok' =>
-  findings.some(({ level }) => level === 'problem') ? 'problem' : (findings[0]?.level ?? 'ok');
+  findings.some(({ level }) => level !== 'advice') ? 'problem' : (findings[0]?.level ?? 'ok');
 
 function checksText(paint: Paint, checks: readonly Check[]): string {
   const width = Math.max(...checks.map(({ name }) => name.length)) + 2;
-  const marks = {
-    ok: paint.good('ok     '),
-    advice: paint.warning('advice '),
-    problem: paint.bad('PROBLEM'),
-  };
+  const marks = openTable(
+    {
+      ok: paint.good('ok     '),
+      advice: paint.warning('advice '),
+      problem: paint.bad('PROBLEM'),
+    },
+    (level) => paint.bad(level),
+  );
   return lineList(
     checks.flatMap(({ name, passed, findings }) =>
       findings.length === 0

@@ -13,6 +13,7 @@ import type {
 import { commandFor, commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { GROUP_DEFAULTS } from '../../core/primitives/limits.ts';
+import { openTable } from '../../core/primitives/unknown-values.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
 import { type AccessOptions, accessField, readAccess, withAccessOptions } from '../access-options.ts';
 import { follow } from '../ask.ts';
@@ -169,13 +170,16 @@ export function findingLines(mark: string, findings: GroupPlanAnswer['problems']
 }
 
 export function survivalTable(paint: Paint, plan: GroupPlanAnswer): string {
-  const words = {
-    zeroLoss: paint.good('zero loss'),
-    writesGoOn: paint.good('writes go on'),
-    shortage: paint.warning('shortage'),
-    stop: paint.warning('stops, operator decides'),
-    loss: paint.bad('LOSS'),
-  } as const;
+  const words = openTable(
+    {
+      zeroLoss: paint.good('zero loss'),
+      writesGoOn: paint.good('writes go on'),
+      shortage: paint.warning('shortage'),
+      stop: paint.warning('stops, operator decides'),
+      loss: paint.bad('LOSS'),
+    },
+    (outcome) => paint.warning(outcome),
+  );
   if (plan.survives.length === 0) return '';
   if (plan.servers.some(({ error }) => error !== null))
     return 'not known, because a server could not be inspected';

@@ -10,6 +10,7 @@ import type { AccessRequest } from '../../contract/group-access.ts';
 import { splitAddress } from '../../core/primitives/address.ts';
 import { commandFor, commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
+import { openTable } from '../../core/primitives/unknown-values.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
 import { accessField, readAccess, readSentinelLogins } from '../access-options.ts';
 import { maxWaitOption } from '../duration-options.ts';
@@ -75,7 +76,10 @@ function watchedText(paint: Paint, { name }: PlannedGroup, { adoption, fit }: Ad
   return `${head}\n`;
 }
 
-const REASONS = { site: '--site', addressRange: 'address range', declared: 'declared before' } as const;
+const REASONS = openTable(
+  { site: '--site', addressRange: 'address range', declared: 'declared before' },
+  String,
+);
 
 const placeTable = (paint: Paint, { servers, master }: AdoptionAnswer): string =>
   table(

@@ -9,6 +9,7 @@ import type { AlignmentPlanAnswer, AlignRequest } from '../../contract/alignment
 import type { GroupReplica } from '../../contract/groups.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { commandFor, commandLine } from '../../core/primitives/command-line.ts';
+import { openTable } from '../../core/primitives/unknown-values.ts';
 import { follow, isRefusedWith, orFail } from '../ask.ts';
 import { maxWaitOption } from '../duration-options.ts';
 import { formerly } from '../former-options.ts';
@@ -73,7 +74,7 @@ export async function askToAlign({ client, cluster }: Invocation, group: string,
   }
 }
 
-const isMember = ({ role }: GroupReplica): boolean => role === 'syncSetMember';
+const isMember = ({ role }: GroupReplica): boolean => role !== 'master' && role !== 'outside';
 
 /**
  * Polls until every sync set member has rewritten its configuration file, or the wait times out. Returns the servers
@@ -89,11 +90,14 @@ async function awaitFiles({ client, cluster }: Invocation, group: string, maxWai
   return pending;
 }
 
-const FILE_FOLLOWS = {
-  master: 'its file is written once it is a slave; until then pollux restores the settings after a restart',
-  outside: 'its file is written once it is back in the sync set',
-  syncSetMember: 'its file is not written yet',
-} as const;
+const FILE_FOLLOWS = openTable(
+  {
+    master: 'its file is written once it is a slave; until then pollux restores the settings after a restart',
+    outside: 'its file is written once it is back in the sync set',
+    syncSetMember: 'its file is not written yet',
+  },
+  () => 'its file is not written yet',
+);
 
 export async function alignGroup(
   invocation: Invocation,

@@ -4,6 +4,7 @@ import { Command } from 'commander';
 import type { GroupDetail, GroupReplica } from '../../contract/groups.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
+import { openTable } from '../../core/primitives/unknown-values.ts';
 import { settingRows } from '../group-settings.ts';
 import { done } from '../outcome.ts';
 import type { Subcommand } from '../register.ts';
@@ -51,7 +52,8 @@ function headText(paint: Paint, group: GroupDetail): string {
   const newest = group.syncSets.at(-1);
   // `further` are the settings that have no row of their own.
   const { policy, onShortage, timeFenceSeconds, cooldownMs, ...further } = group;
-  const rule = newest?.rule.kind === 'anyOf' ? `any ${newest.rule.k}` : 'all';
+  const kind = newest?.rule.kind ?? 'allOf';
+  const rule = newest?.rule.kind === 'anyOf' ? `any ${newest.rule.k}` : kind === 'allOf' ? 'all' : kind;
   return facts([
     ['group', `${group.cluster}/${group.name} (${group.kind})`],
     ...(group.fromSentinels ? [['name at its Sentinels', group.fromSentinels.name] as [string, string]] : []),
@@ -112,7 +114,9 @@ function addressText({ client, announced }: GroupReplica['endpoints'], isHidden:
 }
 
 function replicaTable(paint: Paint, group: GroupDetail): string {
-  const roles = { master: 'master', syncSetMember: 'in sync set', outside: 'outside' } as const;
+  const roles = openTable({ master: 'master', syncSetMember: 'in sync set', outside: 'outside' }, (role) =>
+    paint.warning(role),
+  );
   return table(
     paint,
     ['REPLICA', 'SITE', 'ADDRESS', 'ROLE', 'CAUGHT UP', 'PRIORITY', 'INCARNATION'],

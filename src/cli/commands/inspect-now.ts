@@ -3,6 +3,7 @@
 import type { InspectionAnswer } from '../../contract/inspection.ts';
 import { counted, durationText } from '../../core/primitives/figure-text.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
+import { openTable } from '../../core/primitives/unknown-values.ts';
 import { done } from '../outcome.ts';
 import type { AnyCommand, Complete } from '../register.ts';
 import { oneLine, type Paint, table } from '../terminal.ts';
@@ -24,7 +25,8 @@ function rateText({ perSecond, provenPerSecond, changePerMinute }: Health['writt
 function probeText(paint: Paint, probe: Group['probes'][number] | undefined): string {
   if (probe === undefined) return paint.quiet('not probed');
   const { light, tookMs, isDryRun } = probe;
-  const brush = { ok: paint.good, slow: paint.warning, failed: paint.bad, unknown: paint.quiet }[light];
+  const brushes = { ok: paint.good, slow: paint.warning, failed: paint.bad, unknown: paint.quiet };
+  const brush = openTable(brushes, () => paint.warning)[light];
   return brush(tookMs === null ? light : `${light} ${durationText(tookMs)}${isDryRun ? ' (dry run)' : ''}`);
 }
 

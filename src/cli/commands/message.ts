@@ -11,6 +11,7 @@ import {
   type MessageLife,
   SEARCH_LIMITS,
 } from '../../core/primitives/message-life.ts';
+import { openTable } from '../../core/primitives/unknown-values.ts';
 import {
   DELIVERY_WORDS,
   deliveryText,
@@ -75,17 +76,20 @@ async function searchAll(
 }
 
 const PROGRESS_EVERY_MS = 1_500;
-const BRUSHES = {
-  waiting: 'warning',
-  held: 'warning',
-  retrying: 'warning',
-  dead: 'bad',
-  acknowledged: 'good',
-  skipped: 'quiet',
-  unknown: 'quiet',
-} as const;
+const BRUSHES = openTable(
+  {
+    waiting: 'warning',
+    held: 'warning',
+    retrying: 'warning',
+    dead: 'bad',
+    acknowledged: 'good',
+    skipped: 'quiet',
+    unknown: 'quiet',
+  },
+  () => 'warning',
+);
 
-const TRANSACTION_WORDS = { open: 'open transaction', rolledBack: 'rolled back' } as const;
+const TRANSACTION_WORDS = openTable({ open: 'open transaction', rolledBack: 'rolled back' }, String);
 
 const stateText = (paint: Paint, { state }: Delivery): string => paint[BRUSHES[state]](DELIVERY_WORDS[state]);
 const at = (wallMs: number | null): string => (wallMs === null ? '' : `${timeText(wallMs)} `);

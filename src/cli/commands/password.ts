@@ -80,7 +80,7 @@ async function groupsOf(
  */
 const isCarriedOut = ({ servers }: UserPasswords): boolean =>
   servers.some(({ role, inMemory }) => role === 'master' && inMemory) &&
-  servers.every(({ role, inFile }) => role !== 'slave' || inFile);
+  servers.every(({ role, inFile }) => role === 'master' || role === 'outside' || inFile);
 
 /** Polls until the change is carried out or the deadline passes. Returns the last state, or null if there was none. */
 async function awaitCarriedOut(

@@ -3,6 +3,7 @@
  * that waits for the consent of a topic's owner or of an operator.
  */
 import { Command } from 'commander';
+import { hasUnknownOutcome } from '../../contract/change-outcome.ts';
 import type { AnswerOf } from '../../contract/endpoints.ts';
 import type { RequestAnswer } from '../../contract/grants.ts';
 import { consentLines, fileLines } from '../applications/grant-text.ts';
@@ -73,6 +74,10 @@ function approvalOutcome(paint: Paint, answer: AnswerOf<'requestDecide'>): Outco
   const shown = [requestText(paint, answer), ...toList].join('\n');
   if (answer.state === 'open')
     return done(answer, `${shown}\n\nyour part is approved; nothing changes until the others approve too`);
+  if (answer.state !== 'approved' || answer.changes.some(hasUnknownOutcome)) {
+    const text = `pollux: the request is ${answer.state}, but this release of the command cannot tell whether it was applied`;
+    return { exit: EXIT.outcomeUnknown, json: answer, shown, text };
+  }
   const broken = answer.changes.filter((change) => change.refusal !== undefined);
   const refusal = broken[0]?.refusal;
   if (refusal === undefined) return done(answer, `${shown}\n\napproved and applied`);

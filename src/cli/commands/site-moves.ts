@@ -19,6 +19,7 @@ import { durationText } from '../../core/primitives/figure-text.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { firstNames } from '../../core/primitives/lists.ts';
 import { exactDuration } from '../../core/primitives/quantities.ts';
+import { unknownValueText } from '../../core/primitives/unknown-values.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
 import { follow } from '../ask.ts';
 import { maxWaitOption, readDurationIn, readUnits } from '../duration-options.ts';
@@ -34,7 +35,7 @@ type Outlook = NonNullable<DrillPlanAnswer['rows'][number]['move']>['after'];
 
 /** Names a drill, such as `evacuation of idc-a` or `return to idc-a`. */
 export const drillName = ({ kind, idc }: Pick<DrillSummary, 'kind' | 'idc'>): string =>
-  kind === 'evacuation' ? `evacuation of ${idc}` : `return to ${idc}`;
+  kind === 'return' ? `return to ${idc}` : `${kind} of ${idc}`;
 
 function paintedOutlook(paint: Paint, { state, waitCount }: Outlook): string {
   switch (state) {
@@ -44,6 +45,8 @@ function paintedOutlook(paint: Paint, { state, waitCount }: Outlook): string {
       return paint.warning(`degraded, wait ${waitCount}`);
     case 'blocked':
       return paint.bad('blocked');
+    default:
+      return paint.warning(unknownValueText(state));
   }
 }
 

@@ -5,6 +5,7 @@ import type { GroupSummary } from '../../contract/groups.ts';
 import type { NodeAnswer, RecoveryAnswer, ServerAnswer, StatusAnswer } from '../../contract/status.ts';
 import { counted, durationText } from '../../core/primitives/figure-text.ts';
 import { sortedBy } from '../../core/primitives/lists.ts';
+import { openTable } from '../../core/primitives/unknown-values.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
 import { askForStatus } from '../ask-for-status.ts';
 import { done, failureOutcome, type Outcome } from '../outcome.ts';
@@ -15,7 +16,7 @@ import { ALERTS_HEADING, alertSummary, groupTable, isServing, stopTable } from '
 import { drillLine, idcTable } from './site-moves.ts';
 
 /** The exit codes of a monitoring plugin, as Nagios and Icinga read them. */
-const CHECK_EXIT = { ok: 0, warning: 1, critical: 2, unknown: 3 } as const;
+const CHECK_EXIT = openTable({ ok: 0, warning: 1, critical: 2, unknown: 3 }, () => 3);
 /** A longer list is replaced by its sums and its worst rows. */
 const ROWS = { allUpTo: 60, worst: 10 } as const;
 const RESTART_SHOWN_FOR_MS = 3_600_000;
@@ -191,7 +192,7 @@ function statusText(paint: Paint, status: StatusAnswer, node: string): string {
   const health = healthOf(status);
   const brush = { ok: paint.good, warning: paint.warning, critical: paint.bad, unknown: paint.warning };
   const head = facts([
-    ['health', brush[health.level](healthText(health))],
+    ['health', openTable(brush, () => brush.unknown)[health.level](healthText(health))],
     ['tier', status.tierId ?? paint.warning('not founded yet')],
     ['answered by', `${self.node} (${self.site}, ${self.role}) at ${node}`],
     ['leader', self.leader === null ? paint.bad('none known') : `${self.leader}, term ${self.term}`],

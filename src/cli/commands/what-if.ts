@@ -9,7 +9,8 @@ import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
 import { counted, durationText } from '../../core/primitives/figure-text.ts';
 import { firstNames, groupBy } from '../../core/primitives/lists.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
-import { FORECAST_OUTCOMES, forecastLossText, partitionsText } from '../../reports/forecast.ts';
+import { openTable } from '../../core/primitives/unknown-values.ts';
+import { FORECAST_OUTCOMES, forecastLossText, mayLose, partitionsText } from '../../reports/forecast.ts';
 import { orFail } from '../ask.ts';
 import { readCount, readSize } from '../option-values.ts';
 import { done, failed, failureOutcome, type Outcome } from '../outcome.ts';
@@ -117,7 +118,7 @@ function groupRow(paint: Paint, row: GroupForecastAnswer): string[] {
     row.pauseMs === null || row.pauseMs === 0 ? '' : durationText(row.pauseMs),
     serverText(row.master),
     row.nextMaster === null ? '' : `${serverText(row.nextMaster)}${others}`,
-    row.loss.kind === 'possible' ? paint.bad(loss) : loss,
+    mayLose(row.loss) ? paint.bad(loss) : loss,
   ];
 }
 
@@ -142,7 +143,7 @@ const rateText = (bytesPerSecond: number | null, missing: string): string =>
 function loadText(paint: Paint, idcs: WhatIfAnswer['idcs']): string {
   if (idcs.every(({ masters, mastersAfter, carries }) => masters === mastersAfter && carries === 'yes'))
     return '';
-  const colours = { yes: paint.good, no: paint.bad, unknown: paint.warning };
+  const colours = openTable({ yes: paint.good, no: paint.bad, unknown: paint.warning }, () => paint.warning);
   const rows = idcs.map((load) => [
     load.idc,
     `${load.masters} -> ${load.mastersAfter}`,
@@ -185,7 +186,10 @@ function kafkaText(paint: Paint, { topics, leftOut, quorum }: KafkaForecast): st
 
 function answerText(paint: Paint, answer: WhatIfAnswer): string {
   const { level, verdict, tier, groups, leftOut, idcs, notes, stale, node } = answer;
-  const colour = { ok: paint.good, warning: paint.warning, critical: paint.bad }[level];
+  const colour = openTable(
+    { ok: paint.good, warning: paint.warning, critical: paint.bad },
+    () => paint.warning,
+  )[level];
   const headings = ['ORDER', 'GROUP', 'OUTCOME', 'PAUSE', 'MASTER NOW', 'AFTERWARDS', 'LOST AT WORST'];
   const skipped = groups.some(({ order }) => order !== null) ? 0 : 1;
   const rows = groups.map((row) => groupRow(paint, row).slice(skipped));

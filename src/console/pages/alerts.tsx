@@ -27,9 +27,9 @@ import {
   Table,
   Time,
 } from '../parts/basics.tsx';
-import { ResumeAutomatic, StopAutomatic, scopeText } from '../parts/group-actions.tsx';
+import { ResumeAutomatic, StopAutomatic } from '../parts/group-actions.tsx';
 import { useAnswer } from '../tier/hooks.ts';
-import { alertTitle, capitalized, UNKNOWN } from '../words.ts';
+import { alertTitle, capitalized, stopScopeText, toneOfLevel, UNKNOWN } from '../words.ts';
 
 /** Links what an alert is about. An owner's alert has only a placeholder in `cluster` and `group`. */
 function Subject({ alert }: { readonly alert: AlertAnswer }) {
@@ -81,7 +81,7 @@ export function Alert(props: {
   const { name, severity } = nameAndSeverity(alert);
   return (
     <Callout
-      tone={severity === 'notice' || alert.silenced ? 'quiet' : severity}
+      tone={severity === 'notice' || alert.silenced ? 'quiet' : toneOfLevel(severity)}
       title={alertTitle(name)}
       aside={alert.silenced ? <b class="tag">silenced</b> : props.children}
     >
@@ -131,7 +131,7 @@ function Stops({ frame, stops }: { readonly frame: PulseFrame; readonly stops: P
           rows={stops.map(({ scope, reason, by, sinceWallMs, untilWallMs }) => ({
             key: JSON.stringify(scope),
             cells: [
-              <State tone="warning">{capitalized(scopeText(scope))}</State>,
+              <State tone="warning">{capitalized(stopScopeText(scope))}</State>,
               reason || UNKNOWN,
               by,
               <Ago wallMs={sinceWallMs} />,

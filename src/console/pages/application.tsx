@@ -11,7 +11,7 @@ import { FlowTable } from '../parts/flow-table.tsx';
 import { QuietService, Service } from '../parts/service.tsx';
 import { AddSilence, Silences } from '../parts/silences.tsx';
 import { useAnswer } from '../tier/hooks.ts';
-import { bytesText, listed, perSecondText, spaced, UNKNOWN } from '../words.ts';
+import { bytesText, listed, perSecondText, spaced, toneOfLevel, UNKNOWN } from '../words.ts';
 import { Alert } from './alerts.tsx';
 
 type Props = { readonly application: AnswerOf<'applicationGet'> };
@@ -28,7 +28,9 @@ function OwnAlerts({ application }: Props) {
     if (health === 'healthy') return <Callout tone="ok" title="No alert is raised." />;
     if (health === 'unknown') return <Callout tone="quiet" title="This node has no current alerts." />;
     // The list of alerts has not arrived yet, or it is cut.
-    return <Callout tone={health} title={`Raised: ${listed(application.alerts.map(spaced))}.`} />;
+    return (
+      <Callout tone={toneOfLevel(health)} title={`Raised: ${listed(application.alerts.map(spaced))}.`} />
+    );
   }
   return (
     <>

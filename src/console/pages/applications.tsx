@@ -11,12 +11,12 @@ import { chosenFilters, Filters, isFiltered, PagedTable } from '../parts/filters
 import { CauseState } from '../parts/flow-table.tsx';
 import { myOwner } from '../preferences.ts';
 import { useAnswer } from '../tier/hooks.ts';
-import { capitalized, listed, numberText, spaced, UNKNOWN } from '../words.ts';
+import { capitalized, listed, numberText, spaced, toneOfLevel, UNKNOWN } from '../words.ts';
 
 function Health({ of: { health, alerts } }: { readonly of: ApplicationSummary }) {
   if (health === 'unknown') return <State tone="quiet">Unknown</State>;
   if (health === 'healthy') return <State tone="ok">No alerts</State>;
-  return <State tone={health}>{capitalized(listed(alerts.map(spaced)))}</State>;
+  return <State tone={toneOfLevel(health)}>{capitalized(listed(alerts.map(spaced)))}</State>;
 }
 
 /** The node lists flows with the worst first, so an application that is missing from a cut list is no worse off. */

@@ -5,6 +5,7 @@ import type { DrillSummary } from '../../contract/drills.ts';
 import type { PulseFrame, PulseIdc } from '../../contract/pulse.ts';
 import type { ScheduleAnswer } from '../../contract/rotations.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
+import { openTable } from '../../core/primitives/unknown-values.ts';
 import { KIND_NAMES, lossOf, stateOf } from '../../reports/content.ts';
 import { whatIfLink } from '../../reports/places.ts';
 import { byName, groupKeyOf, idcNamesOf, masterOf, toneOfGroup, troublesText } from '../groups.ts';
@@ -37,14 +38,17 @@ import { useAnswer } from '../tier/hooks.ts';
 import { nowWallMs } from '../tier/store.ts';
 import { capitalized, rateText, spanText, type Tone, UNKNOWN } from '../words.ts';
 
-const DRILL_TONES: Record<ReportSummary['state'], Tone> = {
-  running: 'busy',
-  paused: 'warning',
-  goingBack: 'busy',
-  completed: 'ok',
-  incomplete: 'warning',
-  aborted: 'quiet',
-};
+const DRILL_TONES: Record<ReportSummary['state'], Tone> = openTable(
+  {
+    running: 'busy',
+    paused: 'warning',
+    goingBack: 'busy',
+    completed: 'ok',
+    incomplete: 'warning',
+    aborted: 'quiet',
+  },
+  () => 'warning',
+);
 
 const DrillState = ({ state }: Pick<ReportSummary, 'state'>) => (
   <State tone={DRILL_TONES[state]}>{capitalized(stateOf({ state }).text)}</State>
@@ -117,14 +121,17 @@ export const Board = ({ frame }: { readonly frame: PulseFrame }) => (
   </div>
 );
 
-const STEP_TONES = {
-  waiting: 'quiet',
-  running: 'busy',
-  completed: 'ok',
-  incomplete: 'warning',
-  aborted: 'quiet',
-  skipped: 'quiet',
-} as const;
+const STEP_TONES = openTable(
+  {
+    waiting: 'quiet',
+    running: 'busy',
+    completed: 'ok',
+    incomplete: 'warning',
+    aborted: 'quiet',
+    skipped: 'quiet',
+  },
+  () => 'warning',
+);
 
 function Step({
   step,

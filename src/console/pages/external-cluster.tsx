@@ -3,7 +3,7 @@
  * cluster link to this page.
  */
 import type { AnswerOf } from '../../contract/endpoints.ts';
-import { KINDS } from '../../core/primitives/broker-kinds.ts';
+import { kindTitle } from '../../core/primitives/broker-kinds.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { Card, PageHead, Problems, Table } from '../parts/basics.tsx';
 
@@ -15,7 +15,7 @@ export const ExternalCluster = ({
   <>
     <PageHead
       title={of.name}
-      about={`External cluster of ${KINDS[of.kind].title}, with ${counted(of.topics, 'topic')}.`}
+      about={`External cluster of ${kindTitle(of.kind)}, with ${counted(of.topics, 'topic')}.`}
     />
     <Problems problems={of.problems.map((message) => ({ message }))} />
     <Card title="Addresses">

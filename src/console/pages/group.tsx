@@ -146,8 +146,10 @@ function Servers({ group, floor }: OfGroup & { readonly floor: string | null }) 
 
 function seenText({ outcome, answerMs }: EvidenceAnswer): ComponentChildren {
   if (outcome.kind === 'answered') return <State tone="ok">answers in {spanText(answerMs)}</State>;
-  if (outcome.kind !== 'silent')
-    return <State tone="critical">{`${spaced(outcome.kind)}: ${errorText(outcome.error)}`}</State>;
+  if (outcome.kind !== 'silent') {
+    const error = 'error' in outcome ? `: ${errorText(outcome.error)}` : '';
+    return <State tone="critical">{`${spaced(outcome.kind)}${error}`}</State>;
+  }
   return (
     <State tone="critical">{outcome.obstacle?.detail ?? `silent for ${spanText(outcome.waitedMs)}`}</State>
   );

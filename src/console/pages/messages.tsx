@@ -2,6 +2,7 @@
 import { useState } from 'preact/hooks';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import type { Delivery, MessageLife } from '../../core/primitives/message-life.ts';
+import { openTable } from '../../core/primitives/unknown-values.ts';
 import {
   DELIVERY_WORDS,
   deliveryText,
@@ -29,7 +30,7 @@ import { Contents } from '../parts/contents.tsx';
 import { AccountButton } from '../parts/sign-in.tsx';
 import { requestAtIdc } from '../tier/hooks.ts';
 import { type SearchState, useMessageSearch } from '../tier/message-search.ts';
-import { bytesText, capitalized, type Tone } from '../words.ts';
+import { bytesText, capitalized, spaced, type Tone } from '../words.ts';
 
 const RANGES = [
   ['', 'Any time for an id, else the last hour'],
@@ -46,22 +47,28 @@ const SEARCHED_PARTS = [
   ['yes', 'Bodies too'],
 ] as const;
 
-const FATE_TONES: Readonly<Record<MessageLife['fate'], Tone>> = {
-  stored: 'ok',
-  survived: 'ok',
-  cutOff: 'warning',
-  delayed: 'busy',
-  removed: 'quiet',
-};
-const DELIVERY_TONES: Readonly<Record<Delivery['state'], Tone>> = {
-  waiting: 'busy',
-  held: 'busy',
-  retrying: 'warning',
-  dead: 'critical',
-  acknowledged: 'ok',
-  skipped: 'quiet',
-  unknown: 'quiet',
-};
+const FATE_TONES: Readonly<Record<MessageLife['fate'], Tone>> = openTable(
+  {
+    stored: 'ok',
+    survived: 'ok',
+    cutOff: 'warning',
+    delayed: 'busy',
+    removed: 'quiet',
+  },
+  () => 'warning',
+);
+const DELIVERY_TONES: Readonly<Record<Delivery['state'], Tone>> = openTable(
+  {
+    waiting: 'busy',
+    held: 'busy',
+    retrying: 'warning',
+    dead: 'critical',
+    acknowledged: 'ok',
+    skipped: 'quiet',
+    unknown: 'quiet',
+  },
+  () => 'warning',
+);
 
 function Resend({
   life,
@@ -138,7 +145,11 @@ function Life({ life, onCancelled }: { readonly life: MessageLife; readonly onCa
           </span>
         </li>
         <li>
-          <State tone={FATE_TONES[life.fate]}>{life.fate === 'cutOff' ? 'Cut off' : 'Stored'}</State>
+          <State tone={FATE_TONES[life.fate]}>
+            {life.fate === 'cutOff' || !Object.hasOwn(FATE_TONES, life.fate)
+              ? capitalized(spaced(life.fate))
+              : 'Stored'}
+          </State>
           <span>
             {when(life.storedWallMs)} {storedText(life)}. {life.fateText}
           </span>

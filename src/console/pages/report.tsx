@@ -208,7 +208,7 @@ function Told({ report, frame }: OfReport & { readonly frame: PulseFrame }) {
               cells: [
                 <Time wallMs={sinceWallMs} />,
                 endedWallMs === null ? 'still' : spanText(endedWallMs - sinceWallMs),
-                capitalized(PAUSE_CAUSES[cause] ?? spaced(cause)),
+                capitalized(PAUSE_CAUSES[cause]),
                 detail,
               ],
             }))}

@@ -30,6 +30,8 @@ function waitsForMe({ consents }: Request): boolean {
 }
 
 function Approved({ answer: { state, changes, grants } }: { readonly answer: AnswerOf<'requestDecide'> }) {
+  if (state !== 'open' && state !== 'approved')
+    return <Callout tone="warning" title={`The request is ${state}.`} />;
   const shortfall = shortfallOf(changes);
   const done =
     state === 'open'

@@ -3,6 +3,7 @@
 import type { PulseFrame } from '../../contract/pulse.ts';
 import { commandLine, DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
+import { allowsWrites } from '../../core/primitives/permissions.ts';
 import { rocketmqTopicLink, topicLink, topicLinkOf } from '../../reports/places.ts';
 import { byName, type GroupName, idcNamesOf } from '../groups.ts';
 import { LIVE, PAGE_LIMITS } from '../limits.ts';
@@ -195,7 +196,7 @@ function StreamsRoute({
             hops={groups.map((one) => ({
               ...one,
               cluster,
-              writable: one.writable && permission !== 'read',
+              writable: one.writable && allowsWrites(permission),
               name: one.group,
               address: one.master?.address ?? null,
             }))}

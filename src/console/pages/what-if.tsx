@@ -4,7 +4,8 @@ import type { FAILURE_KINDS } from '../../contract/choices.ts';
 import type { PulseFrame } from '../../contract/pulse.ts';
 import type { GroupForecastAnswer, KafkaForecast, WhatIfAnswer } from '../../contract/what-if.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
-import { FORECAST_OUTCOMES, forecastLossText, partitionsText } from '../../reports/forecast.ts';
+import { openTable } from '../../core/primitives/unknown-values.ts';
+import { FORECAST_OUTCOMES, forecastLossText, mayLose, partitionsText } from '../../reports/forecast.ts';
 import { linkTo } from '../../reports/places.ts';
 import { sitesOf } from '../groups.ts';
 import { PAGE_LIMITS } from '../limits.ts';
@@ -25,7 +26,7 @@ import {
   TextField,
 } from '../parts/basics.tsx';
 import { useAnswer } from '../tier/hooks.ts';
-import { bytesText, capitalized, listed, rateText, spanText, UNKNOWN } from '../words.ts';
+import { bytesText, capitalized, listed, rateText, spanText, toneOfLevel, UNKNOWN } from '../words.ts';
 
 type Failure = (typeof FAILURE_KINDS)[number];
 
@@ -44,12 +45,12 @@ export function Outcome({ forecast }: { readonly forecast: GroupForecastAnswer }
   const { outcome, nextMaster, loss, degraded } = forecast;
   const words = FORECAST_OUTCOMES[outcome];
   const tone = TONES[words.tone];
-  const isWeaker = tone === 'ok' && (degraded || loss.kind === 'possible');
+  const isWeaker = tone === 'ok' && (degraded || mayLose(loss));
   return (
     <State tone={isWeaker ? 'warning' : tone}>
       {capitalized(words.text)}
       {outcome === 'failsOver' && nextMaster !== null && ` to ${nextMaster.id}`}
-      {isWeaker && (loss.kind === 'possible' ? ', may lose writes' : ', less protected')}
+      {isWeaker && (mayLose(loss) ? ', may lose writes' : ', less protected')}
     </State>
   );
 }
@@ -121,11 +122,14 @@ function KafkaTopics({ forecast: { name, topics, leftOut, quorum } }: { readonly
   );
 }
 
-const CARRIES = {
-  yes: ['ok', 'It can carry that'],
-  no: ['critical', 'It cannot carry that'],
-  unknown: ['quiet', 'Not known whether it can carry that'],
-} as const;
+const CARRIES = openTable(
+  {
+    yes: ['ok', 'It can carry that'],
+    no: ['critical', 'It cannot carry that'],
+    unknown: ['quiet', 'Not known whether it can carry that'],
+  },
+  (value) => ['warning', value],
+);
 
 function Load({ load }: { readonly load: WhatIfAnswer['idcs'][number] }) {
   const capacity = load.declaredBytesPerSecond ?? load.provenBytesPerSecond;
@@ -149,7 +153,7 @@ function Forecast({ answer }: { readonly answer: WhatIfAnswer }) {
   return (
     <>
       <div class="verdict">
-        <Callout tone={answer.level} title={answer.verdict} />
+        <Callout tone={toneOfLevel(answer.level)} title={answer.verdict} />
       </div>
       <Figures
         figures={[

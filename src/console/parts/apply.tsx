@@ -5,11 +5,12 @@
 import { useState } from 'preact/hooks';
 import { applicationText } from '../../contract/application-text.ts';
 import type { ApplicationChange, ApplicationDeclaration } from '../../contract/applications.ts';
-import { outcomeOfChange } from '../../contract/change-outcome.ts';
+import { hasUnknownOutcome, outcomeOfChange } from '../../contract/change-outcome.ts';
 import type { AnswerOf } from '../../contract/endpoints.ts';
 import { withoutSharedNotes } from '../../contract/shared-notes.ts';
 import { approverText, consentText, namedGrantText } from '../../core/primitives/applications.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
+import { openTable } from '../../core/primitives/unknown-values.ts';
 import { applicationLink, linkTo } from '../../reports/places.ts';
 import { request } from '../tier/client.ts';
 import { type Answer, useAnswer, useSettled } from '../tier/hooks.ts';
@@ -20,14 +21,17 @@ import { Callout, Loaded, State, TextField } from './basics.tsx';
 export type Declared = { readonly cluster: string; readonly application: ApplicationDeclaration };
 type PlanAnswer = AnswerOf<'applicationPlan'>;
 
-const OUTCOME_TONES = {
-  done: 'ok',
-  begun: 'busy',
-  stored: 'busy',
-  failed: 'critical',
-  unknown: 'warning',
-  skipped: 'warning',
-} as const;
+const OUTCOME_TONES = openTable(
+  {
+    done: 'ok',
+    begun: 'busy',
+    stored: 'busy',
+    failed: 'critical',
+    unknown: 'warning',
+    skipped: 'warning',
+  },
+  () => 'warning',
+);
 
 /**
  * Returns the tone and title of the notice for an apply that is incomplete or has an unknown outcome. Returns
@@ -35,7 +39,7 @@ const OUTCOME_TONES = {
  */
 export function shortfallOf(changes: readonly ApplicationChange[]) {
   const outcomes = changes.map(outcomeOfChange);
-  if (outcomes.includes('unknown'))
+  if (outcomes.includes('unknown') || changes.some(hasUnknownOutcome))
     return {
       tone: 'warning',
       title: 'The outcome of the apply is unknown. It is safe to apply again.',

@@ -4,6 +4,7 @@ import type { AnswerOf } from '../../contract/endpoints.ts';
 import type { FlowDetailAnswer } from '../../contract/flows.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
+import { unknownValueText } from '../../core/primitives/unknown-values.ts';
 import { request } from '../tier/client.ts';
 import { useAnswer, useSettled } from '../tier/hooks.ts';
 import { nowWallMs } from '../tier/store.ts';
@@ -21,7 +22,8 @@ const callFor = ({ consumerGroup, cluster }: FlowDetailAnswer) => ({
 
 function scopeText(scope: Scope): string {
   if (scope.kind === 'group') return 'all members';
-  return scope.kind === 'idc' ? `the members in ${scope.idc}` : `member ${scope.member}`;
+  if (scope.kind === 'idc') return `the members in ${scope.idc}`;
+  return scope.kind === 'member' ? `member ${scope.member}` : unknownValueText(scope);
 }
 
 export function Pause({ flow }: Props) {

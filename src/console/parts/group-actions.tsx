@@ -9,7 +9,7 @@ import { durationWord } from '../commands.ts';
 import { masterOf, serverNote } from '../groups.ts';
 import { request } from '../tier/client.ts';
 import { useAnswer } from '../tier/hooks.ts';
-import { bytesText, capitalized } from '../words.ts';
+import { bytesText, capitalized, stopScopeText } from '../words.ts';
 import { Action } from './action.tsx';
 import { Callout, Loaded, Select, TextField } from './basics.tsx';
 
@@ -125,11 +125,6 @@ export function Acknowledge({ group: { cluster, name } }: OfGroup) {
   );
 }
 
-export function scopeText(scope: Scope): string {
-  if (scope.kind === 'all') return 'everywhere';
-  return `for ${scope.kind === 'idc' ? scope.site : scope.group}`;
-}
-
 function scopeParts(scope: Scope) {
   const asked: StopScopeRequest = scope.kind === 'group' ? { kind: 'group', group: scope.group } : scope;
   const query = scope.kind === 'group' ? { cluster: scope.cluster } : {};
@@ -164,7 +159,7 @@ export function StopAutomatic({ scopes }: { readonly scopes: readonly [Scope, ..
   const duration = length !== '' && durationWord(Number(length));
   return (
     <Action
-      title={`Stop automatic failover ${scopeText(scope)}`}
+      title={`Stop automatic failover ${stopScopeText(scope)}`}
       confirm="Stop it"
       command={commandLine('automation pause', [], { ...options, reason, for: duration, ...query })}
       run={(origin, token) => request(origin, 'stopAdd', { query, body }, token)}
@@ -180,7 +175,7 @@ export function StopAutomatic({ scopes }: { readonly scopes: readonly [Scope, ..
             label="Where"
             value={chosen}
             onChoice={setChosen}
-            choices={scopes.map((one, at) => [String(at), capitalized(scopeText(one))])}
+            choices={scopes.map((one, at) => [String(at), capitalized(stopScopeText(one))])}
           />
         )}
         <Select label="For how long" value={length} onChoice={setLength} choices={STOP_LENGTHS} />
@@ -194,7 +189,7 @@ export function ResumeAutomatic({ scope }: { readonly scope: Scope }) {
   const { asked, query, options } = scopeParts(scope);
   return (
     <Action
-      title={`Lift the stop ${scopeText(scope)}`}
+      title={`Lift the stop ${stopScopeText(scope)}`}
       confirm="Lift the stop"
       command={commandLine('automation resume', [], { ...options, ...query })}
       run={(origin, token) => request(origin, 'stopResume', { query, body: { scope: asked } }, token)}

@@ -1,5 +1,6 @@
 /** The lights of the probe messages, for the inspection and for the home page. */
 import type { InspectionAnswer } from '../../contract/inspection.ts';
+import { openTable } from '../../core/primitives/unknown-values.ts';
 import { linkTo } from '../../reports/places.ts';
 import { LIVE } from '../limits.ts';
 import { useAnswer } from '../tier/hooks.ts';
@@ -11,16 +12,19 @@ type Probe = InspectionAnswer['groups'][number]['probes'][number];
 /** The worst first. */
 const LIGHTS = ['failed', 'slow', 'ok', 'unknown'] as const;
 
-export const LIGHT_TONES: Readonly<Record<Probe['light'], Tone>> = {
-  ok: 'ok',
-  slow: 'warning',
-  failed: 'critical',
-  unknown: 'quiet',
-};
+export const LIGHT_TONES: Readonly<Record<Probe['light'], Tone>> = openTable(
+  {
+    ok: 'ok',
+    slow: 'warning',
+    failed: 'critical',
+    unknown: 'quiet',
+  },
+  () => 'warning',
+);
 
 export function ProbeLight({ probe: { light, tookMs } }: { readonly probe: Probe }) {
   const took = spanText(tookMs);
-  const words = { ok: took, slow: `slow, ${took}`, failed: 'failed', unknown: 'no probe' };
+  const words = openTable({ ok: took, slow: `slow, ${took}`, failed: 'failed', unknown: 'no probe' }, String);
   return <State tone={LIGHT_TONES[light]}>{words[light]}</State>;
 }
 

@@ -2,6 +2,7 @@
 import type { AnswerOf } from '../../contract/endpoints.ts';
 import type { ServiceTrafficAnswer } from '../../contract/services.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
+import { openTable } from '../../core/primitives/unknown-values.ts';
 import { axisTop } from '../flows.ts';
 import { changeQuery, queryValue } from '../navigation.ts';
 import { zone } from '../preferences.ts';
@@ -16,11 +17,14 @@ import { ChangeRule, ruleText } from './service-rules.tsx';
 type Props = { readonly application: AnswerOf<'applicationGet'> };
 
 const SERIES = ['passed', 'blocked', 'slow'] as const;
-const HOST_STATES = {
-  current: ['ok', 'Has the rules'],
-  outdated: ['warning', 'Has other rules'],
-  unreachable: ['critical', 'Does not answer'],
-} as const;
+const HOST_STATES = openTable(
+  {
+    current: ['ok', 'Has the rules'],
+    outdated: ['warning', 'Has other rules'],
+    unreachable: ['critical', 'Does not answer'],
+  },
+  (value) => ['warning', value],
+);
 /** A host writes the figures of a second about this much later. */
 const LAG_MS = 3_000;
 

@@ -1,6 +1,7 @@
 /** Signing in with a token, and what its role allows. */
 import { useSignal } from '@preact/signals';
 import { grantText, ROLE_MEANINGS } from '../../core/access/roles.ts';
+import { openTable } from '../../core/primitives/unknown-values.ts';
 import { closeDialog, openDialog } from '../navigation.ts';
 import { zone } from '../preferences.ts';
 import { type Failure, request } from '../tier/client.ts';
@@ -92,7 +93,8 @@ function Account() {
   return (
     <Dialog title={known.by}>
       <p>
-        You are signed in as <b>{grantText(known)}</b>, and may {ROLE_MEANINGS[known.role]}.
+        You are signed in as <b>{grantText(known)}</b>, and may{' '}
+        {openTable(ROLE_MEANINGS, () => 'do what that role allows')[known.role]}.
       </p>
       <p class="muted">
         {known.expiresWallMs === null

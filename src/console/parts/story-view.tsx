@@ -7,6 +7,7 @@ import { useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useEffect, useRef } from 'preact/hooks';
 import type { PulseFrame } from '../../contract/pulse.ts';
+import { openTable } from '../../core/primitives/unknown-values.ts';
 import { commandsIn } from '../commands.ts';
 import { idcNamesOf, type Shape, sitesOf } from '../groups.ts';
 import { spotsOf } from '../lane.ts';
@@ -23,12 +24,15 @@ const STEPS_SHARE = 0.85;
 const QUICK_MS = 1_500;
 const AFTERWARDS_SHOWN = 2;
 
-const VERDICTS: Record<Verdict['verdict'], readonly [Tone, string]> = {
-  dead: ['critical', 'dead'],
-  alive: ['ok', 'alive'],
-  abstain: ['quiet', 'cannot tell'],
-  neverReached: ['quiet', 'never reached it'],
-};
+const VERDICTS: Record<Verdict['verdict'], readonly [Tone, string]> = openTable(
+  {
+    dead: ['critical', 'dead'],
+    alive: ['ok', 'alive'],
+    abstain: ['quiet', 'cannot tell'],
+    neverReached: ['quiet', 'never reached it'],
+  },
+  (value) => ['warning', value],
+);
 
 const clamped = (share: number): number => Math.min(Math.max(share, 0), 1);
 const between = (from: number, to: number, share: number): number =>

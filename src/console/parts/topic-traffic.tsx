@@ -1,6 +1,6 @@
 /** A topic's rate of writes, each queue's share of it, and the consumer groups that read it. */
 import type { TopicRateAnswer } from '../../contract/flows.ts';
-import { KINDS } from '../../core/primitives/broker-kinds.ts';
+import { isKnownKind, KINDS } from '../../core/primitives/broker-kinds.ts';
 import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
 import { completenessText } from '../../core/primitives/message-life.ts';
 import { reachText } from '../../reports/message-life.ts';
@@ -116,7 +116,7 @@ function Writes({ topic }: { readonly topic: TopicRateAnswer }) {
         </Card>
       )}
       <NewestMessages of={topic} />
-      {KINDS[topic.kind].trimsAcknowledged && <Reach of={topic} />}
+      {isKnownKind(topic.kind) && KINDS[topic.kind].trimsAcknowledged && <Reach of={topic} />}
       <Writers of={topic} />
     </>
   );

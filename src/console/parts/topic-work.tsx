@@ -6,7 +6,7 @@ import { useState } from 'preact/hooks';
 import type { AnswerOf } from '../../contract/endpoints.ts';
 import type { TopicRateAnswer } from '../../contract/flows.ts';
 import type { TopicUse } from '../../core/primitives/applications.ts';
-import { KINDS, whyNot } from '../../core/primitives/broker-kinds.ts';
+import { isKnownKind, KINDS, whyNot } from '../../core/primitives/broker-kinds.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { groupBy } from '../../core/primitives/lists.ts';
 import { linkTo } from '../../reports/places.ts';
@@ -192,7 +192,11 @@ function StopWrites({ of, isStopped }: Props & { readonly isStopped: boolean }) 
           onChoice={(one) => setForMs(Number(one))}
         />
       </div>
-      <p>{forMs === 0 ? 'Producers may send again.' : `Consumers go on. ${KINDS[kind].reach.stopWrites}`}</p>
+      <p>
+        {forMs === 0
+          ? 'Producers may send again.'
+          : `Consumers go on. ${isKnownKind(kind) ? KINDS[kind].reach.stopWrites : ''}`}
+      </p>
     </Action>
   );
 }

@@ -6,7 +6,6 @@
 import { batch } from '@preact/signals';
 import type { ErrorAnswer } from '../../contract/errors.ts';
 import type { PulseEvent, PulseFrame } from '../../contract/pulse.ts';
-import { unreachable } from '../../core/primitives/assert.ts';
 import { PROXIED_STREAM_MS } from '../../core/primitives/console-limits.ts';
 import { PAGE_LIMITS } from '../limits.ts';
 import { isNews, storyOfElection, storyOfRecord } from '../story.ts';
@@ -160,7 +159,8 @@ class Stream {
         void readHistory();
         return;
       default:
-        unreachable(event);
+        // The page ignores an event that a later release has added.
+        event satisfies never;
     }
   }
 

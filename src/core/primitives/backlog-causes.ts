@@ -1,21 +1,25 @@
 /** Why a consumer group is behind, and the words for it. The command line, the console and alerts share them. */
 import { counted, durationText } from './figure-text.ts';
+import { openTable } from './unknown-values.ts';
 
 /** The worst first. */
 export const CAUSES = ['noReader', 'stuck', 'slow', 'unknown', 'paused', 'catchingUp', 'none'] as const;
 export type Cause = (typeof CAUSES)[number];
 
-export const CAUSE_WORDS: Readonly<Record<Cause, string>> = {
-  noReader: 'nobody reads the queue',
-  stuck: 'its reader is stuck',
-  slow: 'slower than production',
-  unknown: 'unknown',
-  paused: 'paused',
-  catchingUp: 'catching up',
-  none: 'keeping up',
-};
+export const CAUSE_WORDS: Readonly<Record<Cause, string>> = openTable(
+  {
+    noReader: 'nobody reads the queue',
+    stuck: 'its reader is stuck',
+    slow: 'slower than production',
+    unknown: 'unknown',
+    paused: 'paused',
+    catchingUp: 'catching up',
+    none: 'keeping up',
+  },
+  String,
+);
 
-/** Released clients refuse a `cause` that they do not know, so a lost grant, a lost IDC and retries are fields beside it. */
+/** Clients before 0.5.0 refuse a `cause` that they do not know, so a lost grant, a lost IDC and retries are fields beside it. */
 export type DetailedCause = {
   readonly cause: Cause;
   readonly lacksGrant?: boolean | undefined;
@@ -34,8 +38,11 @@ export function causeWords({ cause, lacksGrant, lostIdc, isRetrying }: DetailedC
 export const isFault = (cause: Cause): boolean =>
   cause === 'noReader' || cause === 'stuck' || cause === 'slow';
 
-export const worstCause = (causes: readonly Cause[]): Cause =>
-  CAUSES.find((cause) => causes.includes(cause)) ?? 'none';
+/** A cause that a later release has added ranks as `unknown`. */
+export function worstCause(causes: readonly Cause[]): Cause {
+  const ranked = causes.map((cause) => (CAUSES.includes(cause) ? cause : 'unknown'));
+  return CAUSES.find((cause) => ranked.includes(cause)) ?? 'none';
+}
 
 /** A rate of messages, such as `0.4/s` or `120/s`. */
 export const rateText = (perSecond: number | null): string =>

@@ -3,7 +3,7 @@
  * operations and the manual's table of broker kinds are generated from this declaration, so they always agree.
  */
 import { LIMITS } from './limits.ts';
-import { type Result, refused } from './refusal.ts';
+import { type Refusal, type Result, refused } from './refusal.ts';
 
 export const BROKER_KINDS = ['streams', 'rocketmq', 'kafka'] as const;
 export type BrokerKind = (typeof BROKER_KINDS)[number];
@@ -139,14 +139,27 @@ export const KINDS = {
   },
 } as const satisfies Record<BrokerKind, KindDeclaration>;
 
+/** A node of a later release may name a kind of broker that {@link KINDS} lacks. */
+export const isKnownKind = (kind: string): boolean => Object.hasOwn(KINDS, kind);
+
+export const kindTitle = (kind: BrokerKind): string => (isKnownKind(kind) ? KINDS[kind].title : kind);
+
+/** Returns the refusal of a client that does not know the kind of broker on which the topic is, or else null. */
+export function unknownKindRefusal(topic: string, kind: BrokerKind): Refusal | null {
+  if (isKnownKind(kind)) return null;
+  const message = `Topic ${topic} is on a broker of the kind ${kind}, which this client does not know. Upgrade the client.`;
+  return { code: 'invalidRequest', field: 'topic', message };
+}
+
 /** Returns the reason why this kind of broker lacks the operation, or null if it supports the operation. */
 export function whyNot(kind: BrokerKind, operation: TopicOperation): string | null {
+  if (!isKnownKind(kind)) return 'This release does not know that kind of broker.';
   const { cannot }: KindDeclaration = KINDS[kind];
   return cannot[operation] ?? null;
 }
 
 export const cannotText = (kind: BrokerKind, operation: TopicOperation): string =>
-  `On ${KINDS[kind].title}, pollux cannot ${TOPIC_OPERATIONS[operation]}. ${whyNot(kind, operation)}`;
+  `On ${kindTitle(kind)}, pollux cannot ${TOPIC_OPERATIONS[operation]}. ${whyNot(kind, operation)}`;
 
 export const refuseOperation = (kind: BrokerKind, operation: TopicOperation): Result<never> =>
   refused('invalidRequest', cannotText(kind, operation), { field: 'topic' });

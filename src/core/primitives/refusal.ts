@@ -102,9 +102,12 @@ export type Refusal = {
   readonly expected?: string;
 };
 
-/** Whether a change that got this refusal may have been committed all the same. */
+/** A node of a later release may refuse with a code that this release lacks. */
+export const isRefusalCode = (text: string): text is RefusalCode => Object.hasOwn(REFUSAL_MEANINGS, text);
+
+/** Whether a change that got this refusal may have been committed all the same. An unknown code promises nothing. */
 export const mayHaveTakenEffect = ({ code }: Pick<Refusal, 'code'>): boolean =>
-  code === 'notLeader' || code === 'timedOut' || code === 'internalError';
+  code === 'notLeader' || code === 'timedOut' || code === 'internalError' || !isRefusalCode(code);
 
 export type Result<Value> =
   | { readonly ok: true; readonly value: Value }

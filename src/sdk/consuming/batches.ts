@@ -26,7 +26,7 @@ export function becomesDeadLetter(
   { maxAttempts, whenOrdered }: RetryPolicy,
   { retriesForEver }: MemberSettings,
 ): boolean {
-  if (isOrdered && whenOrdered === 'wait') return false;
+  if (isOrdered && whenOrdered !== 'putAside') return false;
   switch (kind) {
     case 'body':
       return true;

@@ -1,7 +1,7 @@
 /** Keeps one reader for each topic and external cluster that the routes let this consumer group read. */
 import type { RouteAnswer } from '../../contract/routes.ts';
 import type { BrokerKind } from '../../core/primitives/broker-kinds.ts';
-import { cannotText, KINDS } from '../../core/primitives/broker-kinds.ts';
+import { cannotText, KINDS, unknownKindRefusal } from '../../core/primitives/broker-kinds.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import type { Refusal } from '../../core/primitives/refusal.ts';
 import type { Queue } from '../../core/streams/session-messages.ts';
@@ -30,7 +30,8 @@ export class ExternalReaders {
       );
       // The leader prepares the group within seconds of this member's first report.
       if (route.external?.unprepared?.includes(consumerGroup)) continue;
-      const obstacle = clusters[0] === undefined ? null : this.#obstacleTo(route, clusters[0].kind);
+      const obstacles = clusters.map(({ kind }) => this.#obstacleTo(route, kind));
+      const obstacle = obstacles.find((one) => one !== null) ?? null;
       if (obstacle !== null) this.#context.tell(obstacle);
       if (obstacle !== null || this.#open === undefined) continue;
       for (const cluster of clusters) {
@@ -71,6 +72,8 @@ export class ExternalReaders {
   }
 
   #obstacleTo({ topic, cluster, external }: RouteAnswer, kind: BrokerKind): Refusal | null {
+    const unknownKind = unknownKindRefusal(topic, kind);
+    if (unknownKind !== null) return unknownKind;
     const { consumerGroup, startFrom = 'earliest' } = this.#context.settings;
     const reader = external?.readers.find(({ name }) => name === consumerGroup);
     if (reader === undefined) {

@@ -7,6 +7,7 @@
 import { heartbeatGroupRefusal, isHeartbeatGroup } from '../../brokers/streams/client/heartbeat-groups.ts';
 import type { RouteAnswer, RouteGroup } from '../../contract/routes.ts';
 import { pauseMs } from '../../core/primitives/instant.ts';
+import { allowsReads } from '../../core/primitives/permissions.ts';
 import type { Refusal, Result } from '../../core/primitives/refusal.ts';
 import {
   ALLOCATION_RULE,
@@ -250,10 +251,10 @@ export class GroupMember {
     if (JSON.stringify(before) !== JSON.stringify(route)) this.#planAdjustment();
     const { index } = route.revision;
     if (before?.revision.index !== index) this.#settings.onEvent({ type: 'routeChanged', topic, index });
-    if (route.permission === 'write')
+    if (!allowsReads(route.permission))
       return {
         code: 'notPermitted',
-        message: `Topic ${topic} has the permission \`write\`, so nobody may read it.`,
+        message: `Topic ${topic} has the permission \`${route.permission}\`, so nobody may read it.`,
       };
     const refusal = this.#hasSessions ? null : await this.#allocate(topic);
     if (refusal !== null) return refusal;
@@ -341,7 +342,7 @@ export class GroupMember {
    */
   #mayRead(route: RouteAnswer): boolean {
     const isAtWork = this.#toldQueues !== null && this.#closing === null;
-    return isAtWork && route.permission !== 'write' && this.#groupStart.admits(route);
+    return isAtWork && allowsReads(route.permission) && this.#groupStart.admits(route);
   }
 
   #readerOf(group: string): MasterReader {

@@ -125,3 +125,18 @@ test('--detailed-exitcode applies nothing, and says whether an apply would chang
   assert.ok(nodes.test.requests.every(({ url }) => url.pathname !== '/v1/applications'));
   assert.equal((await runLine(['apply', file, '--detailed-exitcode', '--environment', 'prod-eu'])).exit, 0);
 });
+
+test('an outcome of a later release does not count as applied', async (t) => {
+  const { file, nodes } = await environments(t);
+  nodes.test.answerWith(({ url: { pathname: path } }) => {
+    if (path === '/v1/caller')
+      return json({ token: { ...OWNER, scope: ['default/shop'] }, readsNeedToken: false });
+    const isPlan = path.startsWith('/v1/application-plans');
+    const changes = [{ ...CREATION, ...(!isPlan && { outcome: 'parked' }) }];
+    return json({ cluster: 'default', application: 'shop', isPlan, changes });
+  });
+  const { exit, stdout, stderr } = await runLine(['apply', file], { env: { POLLUX_NODES: nodes.test.url } });
+  assert.equal(exit, 4);
+  assert.match(stdout, /create \(parked\)/);
+  assert.match(stderr, /test outcome unknown, canary skipped/);
+});

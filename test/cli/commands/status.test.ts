@@ -290,3 +290,25 @@ test('a lost IDC is not called active, and its consequences stand beneath its al
   const listed = await runAgainst(answer, ['alerts']);
   assert.equal(listed.stdout.match(/^ {4}! /gm)?.length, 5);
 });
+
+test('values of a later release are shown as text, and an unknown level fails the check', async () => {
+  const later = {
+    ...status,
+    health: { level: 'fragile', reasons: ['drifting'] },
+    groups: [{ ...summary, kind: 'valkey', phase: { kind: 'resharding' } }],
+    alerts: status.alerts.map((alert) => ({ ...alert, severity: 'urgent' })),
+    stops: status.stops.map((stop) => ({ ...stop, scope: { kind: 'rack' } })),
+  };
+  const said = await runAgainst(() => json(later), ['status']);
+  assert.equal(said.exit, 0, said.stderr);
+  for (const shown of [/FRAGILE - drifting/, /valkey +resharding/, /\(urgent/, /^rack /m])
+    assert.match(said.stdout, shown);
+  assert.equal((await runAgainst(() => json(later), ['status', '--check'])).exit, 3);
+});
+
+test('a refusal with an unknown code is printed, and its exit code does not promise that nothing was changed', async () => {
+  const error = { code: 'quotaSpent', message: 'The quota is spent.' };
+  const said = await runAgainst(() => json({ error }, 409), ['status']);
+  assert.equal(said.exit, 4);
+  assert.match(said.stderr, /quotaSpent: The quota is spent\./);
+});

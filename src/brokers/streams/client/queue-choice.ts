@@ -4,6 +4,7 @@
  * queue, near or far, so the key's messages wait while that queue's group takes no writes.
  */
 import type { RouteAnswer, RouteGroup } from '../../../contract/routes.ts';
+import { allowsWrites } from '../../../core/primitives/permissions.ts';
 import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
 import { heartbeatGroupRefusal, isHeartbeatGroup } from './heartbeat-groups.ts';
 
@@ -23,15 +24,15 @@ export type ChoiceInput = {
  * register by heartbeat could take the message, or with noWritableGroup, which is transient during a failover.
  */
 export function chooseQueue({ route, key, turn, avoided }: ChoiceInput): Result<QueueChoice> {
-  if (route.permission === 'read')
+  if (!allowsWrites(route.permission))
     return refused(
       'notPermitted',
-      `Topic ${route.topic} has the permission \`read\`, so it takes no messages. A stop of its writes sets that permission for a while.`,
+      `Topic ${route.topic} has the permission \`${route.permission}\`, so it takes no messages. A stop of its writes sets the permission \`read\` for a while.`,
     );
-  if (route.near === 'strict' && !route.groups.some((group) => group.near)) {
+  if (route.near !== 'prefer' && !route.groups.some((group) => group.near)) {
     return refused(
       'noWritableGroup',
-      `Topic ${route.topic} is \`near: strict\` and this client's IDC is not known.`,
+      `Topic ${route.topic} is \`near: ${route.near}\` and this client's IDC is not known.`,
       {
         field: 'idc',
         expected: 'the option `idc`, POLLUX_IDC or the file /etc/pollux/idc',
