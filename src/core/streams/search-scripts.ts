@@ -6,37 +6,51 @@ const { perScript, shownBytes } = SEARCH_LIMITS;
 
 /**
  * Lua that both scans share. ARGV[4] to ARGV[7] are the id, the key, the part of `properties` and the part of the body of which one
- * has to match; an empty id matches all. `look` adds a match to `found`, with its fields cut short. A scan is over when its budget or
- * ARGV[8] matches are reached.
+ * has to match; an empty id matches all, and the key is empty or equals the id. `look` adds a match to `found`, with its fields cut
+ * short. Like `spend`, it returns whether the scan is over, which it is when its budget or ARGV[8] matches are reached.
+ *
+ * `look` runs for every entry, and so decides how long a search takes. In a search for only an id or a key, it reads the names of
+ * an entry's fields only if one of the values equals the text.
  */
 const SCAN = `
-local found, entries, bytes, largest = {}, 0, 0, 0
+local id, key, inProperties, inBody, mostFound = ARGV[4], ARGV[5], ARGV[6], ARGV[7], tonumber(ARGV[8])
+local needsEqualValue = id ~= '' and inProperties == '' and inBody == ''
+local found, entries, bytes, largest = {}, 0, 0, 1
 local function spend(size)
-  entries, bytes, largest = entries + 1, bytes + size, math.max(largest, size, 1)
-end
-local function isOver()
-  return #found >= tonumber(ARGV[8]) or entries >= ${perScript.entries} or bytes >= ${perScript.bytes}
+  entries = entries + 1
+  bytes = bytes + size
+  if size > largest then largest = size end
+  return entries >= ${perScript.entries} or bytes >= ${perScript.bytes} or #found >= mostFound
 end
 -- The size of an entry shows only once it is read.
 local function chunkSize()
-  return largest == 0 and 4 or math.min(128, math.ceil(${perScript.bytes / 4} / largest))
+  if entries == 0 then return 4 end
+  return math.min(128, ${perScript.entries} - entries, math.ceil(${perScript.bytes / 4} / largest))
 end
-local function look(queue, position, fields)
-  local size, bodyBytes, isMatch = 0, 0, ARGV[4] == ''
+local function keepIfMatch(queue, position, fields)
+  local bodyBytes, isMatch = 0, id == ''
   for at = 1, #fields - 1, 2 do
     local name, value = fields[at], fields[at + 1]
-    size = size + #value
     if name == 'body' then
       bodyBytes = #value
-      isMatch = isMatch or (ARGV[7] ~= '' and string.find(value, ARGV[7], 1, true) ~= nil)
-    elseif name == 'id' then isMatch = isMatch or value == ARGV[4]
-    elseif name == 'key' then isMatch = isMatch or (ARGV[5] ~= '' and value == ARGV[5])
-    elseif name == 'properties' then isMatch = isMatch or (ARGV[6] ~= '' and string.find(value, ARGV[6], 1, true) ~= nil) end
+      isMatch = isMatch or (inBody ~= '' and string.find(value, inBody, 1, true) ~= nil)
+    elseif name == 'id' then isMatch = isMatch or value == id
+    elseif name == 'key' then isMatch = isMatch or (key ~= '' and value == key)
+    elseif name == 'properties' then isMatch = isMatch or (inProperties ~= '' and string.find(value, inProperties, 1, true) ~= nil) end
   end
-  spend(size)
   if not isMatch then return end
   for at = 2, #fields, 2 do fields[at] = string.sub(fields[at], 1, ${shownBytes}) end
   found[#found + 1] = {queue, position, bodyBytes, fields}
+end
+local function look(queue, position, fields)
+  local size, mayMatch, text = 0, not needsEqualValue, id
+  for at = 2, #fields, 2 do
+    local value = fields[at]
+    size = size + #value
+    if value == text then mayMatch = true end
+  end
+  if mayMatch then keepIfMatch(queue, position, fields) end
+  return spend(size)
 end`;
 
 /**
@@ -50,9 +64,9 @@ for position, stream in ipairs(KEYS) do
   repeat
     local count = chunkSize()
     local chunk = redis.call('XRANGE', stream, from, ARGV[2], 'COUNT', string.format('%.0f', count))
-    for _, entry in ipairs(chunk) do
-      look(position - 1, entry[1], entry[2])
-      if isOver() then return {position - 1, entry[1], found} end
+    for at = 1, #chunk do
+      local entry = chunk[at]
+      if look(position - 1, entry[1], entry[2]) then return {position - 1, entry[1], found} end
     end
     if chunk[1] then from = '(' .. chunk[#chunk][1] end
   until #chunk < count
@@ -75,10 +89,11 @@ repeat
     seen = own == score and seen + 1 or 1
     score = own
     local fields = partsOf(chunk[at])
-    local key = table.remove(fields, 1) or ''
-    local queue = string.sub(key, 1, #prefix) == prefix and tonumber(string.sub(key, #prefix + 1))
-    if queue then look(queue, score, fields) else spend(#chunk[at]) end
-    if isOver() then return {seen, score, found} end
+    local stream = table.remove(fields, 1) or ''
+    local queue = string.sub(stream, 1, #prefix) == prefix and tonumber(string.sub(stream, #prefix + 1))
+    local isOver
+    if queue then isOver = look(queue, score, fields) else isOver = spend(#chunk[at]) end
+    if isOver then return {seen, score, found} end
   end
 until #chunk < 2 * count
 return {0, '', found}`;

@@ -1,10 +1,15 @@
-/** The search for text in bodies, on real servers. */
+/** The search for keys and for text in bodies, on real servers. */
 import assert from 'node:assert/strict';
 import { it, type TestContext } from 'node:test';
 import { v7 } from 'uuid';
+import { z } from 'zod';
+import { askMetered } from '../../../src/brokers/streams/messages/metering.ts';
+import { openMaster } from '../../../src/brokers/streams/sample.ts';
+import { SEARCH_LIMITS } from '../../../src/core/primitives/message-life.ts';
 import { delayedKey, SCHEDULE_SCRIPT } from '../../../src/core/streams/delayed.ts';
 import { DEAD_LETTER_FIELDS, deadLettersKey } from '../../../src/core/streams/keys.ts';
 import type { SearchQuery } from '../../../src/core/topics/messages/views.ts';
+import { keyOf } from '../../http/fake-node.ts';
 import { messageViewsOf, searchAll } from '../../worker/messages/fixture.ts';
 import { fill, queue, readUpTo, streamsFixture } from './fixture.ts';
 
@@ -62,6 +67,40 @@ it('looks into delayed messages and dead letters, but into no body for a caller 
   assert.deepEqual(rightGuess, await find('4712', { reader }));
   assert.match(rightGuess.notes, /only ids were compared/);
   assert.deepEqual((await find('später', { reader })).ids, ['später']);
+});
+
+it('finds a key on both sides of the end of a script, and takes no other field for a key', async (t) => {
+  const { a, add, find } = await orders(t);
+  const { entries } = SEARCH_LIMITS.perScript;
+  const wanted = [1, entries, entries + 1, 2 * entries + 1];
+  const filling = a.pipeline();
+  for (let nth = 1; nth <= 2 * entries + 1; nth += 1)
+    filling.xadd(queue(0), '*', 'id', nth, 'body', 'an order', 'key', wanted.includes(nth) ? 'k7' : 'k77');
+  await filling.exec();
+  await add('quoting', 'k7');
+  assert.deepEqual((await find('k7', { inBodies: false })).ids, wanted.map(String));
+  assert.deepEqual((await find('k7', { inBodies: false, reader: ['default/spy'] })).ids, []);
+});
+
+it("is charged with the master's processor time, and not with the time that it waits", async (t) => {
+  const { node, a, brokerPorts } = await orders(t);
+  await fill(a, queue(0), 1);
+  const ports = { ...brokerPorts, self: node.status().node };
+  const opened = await openMaster(ports, keyOf('orders-a'), { state: node.state() });
+  assert.ok(opened.ok);
+  const { session } = opened.value;
+  t.after(() => session.close());
+  const hourMs = 3_600_000;
+  let nowMs = 0;
+  const slowClock = { nowMs: () => (nowMs += hourMs) };
+  const costOf = async (...command: string[]): Promise<number> =>
+    (await askMetered(session, slowClock, command, z.unknown())).costMs;
+  const workMs = await costOf('EVAL', 'for n = 1, 10000000 do end', '0');
+  assert.ok(workMs > 1 && workMs < hourMs, `${workMs} ms for a loop`);
+  const waitMs = await costOf('XREAD', 'BLOCK', '200', 'STREAMS', queue(0), '$');
+  assert.ok(waitMs < 100, `${waitMs} ms for a wait`);
+  session.close();
+  assert.equal(await costOf('TIME'), hourMs);
 });
 
 it('reads large bodies in scripts of at most 2 MiB', async (t) => {

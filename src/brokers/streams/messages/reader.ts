@@ -25,6 +25,7 @@ import { consumerGroupsOn, type FoundStream, findStreams } from '../catalog.ts';
 import { allOf, integerReply, script, textReply, wallMsOf } from '../master-session.ts';
 import type { OpenMaster } from '../sample.ts';
 import { countOf, type Entry, idOfDelayed, partsOfDelayed, textOf, wantedEntry } from './entries.ts';
+import { askMetered } from './metering.ts';
 
 const scanReply = z.tuple([
   integerReply,
@@ -36,11 +37,8 @@ const pendingReply = z.array(z.tuple([z.string(), textReply, integerReply, integ
 const textsReply = z.array(textReply.nullable());
 const membersReply = z.tuple([z.string(), z.array(z.string())]);
 
-/**
- * A connection to a master on which searches are rate-limited. `networkMs` is the network's round trip, measured with a
- * trivial request.
- */
-export type PacedMaster = OpenMaster & { readonly pace: SearchPace; readonly networkMs: number };
+/** A connection to a master on which searches are rate-limited. */
+export type PacedMaster = OpenMaster & { readonly pace: SearchPace };
 
 type Scan = {
   readonly from: string;
@@ -315,8 +313,8 @@ export class StreamReader {
   }
 
   #paced<Value>(command: Command, reply: z.ZodType<Value>): Promise<Result<Value>> {
-    const { session, pace, networkMs } = this.#master;
-    return pace.run(session.group.key, networkMs, () => session.ask(command, reply));
+    const { session, pace } = this.#master;
+    return pace.runMetered(session.group.key, () => askMetered(session, pace, command, reply));
   }
 }
 

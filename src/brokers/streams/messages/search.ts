@@ -23,7 +23,7 @@ import type { SearchPace } from '../../search-pace.ts';
 import { type Look, type Looked, NOTHING, type Searcher, shareOf } from '../../search-step.ts';
 import { countPerQueue, type QueueTail, type TailOrder } from '../../send-and-tail.ts';
 import { queueCountOn } from '../catalog.ts';
-import { allOf, integerReply, script, textReply, wallMsOf } from '../master-session.ts';
+import { allOf, integerReply, script, wallMsOf } from '../master-session.ts';
 import { openMaster } from '../sample.ts';
 import { readRows } from '../sampling/queues.ts';
 import { contentOf, countOf, type Entry, textOf } from './entries.ts';
@@ -369,15 +369,6 @@ export class StreamSearch implements Searcher {
 
   async #connect(key: GroupKey, task: StreamsTask): Promise<Result<PacedMaster>> {
     const opened = await openMaster(this.#ports.brokers, key, task);
-    if (!opened.ok) return opened;
-    // Measure the round trip twice, and take the shorter time. It is subtracted from each scan's duration, so one slow
-    // answer would make all scans seem to cost nothing.
-    let networkMs = Number.POSITIVE_INFINITY;
-    for (const _ of [1, 2]) {
-      const askedMs = this.#pace.nowMs();
-      await opened.value.session.ask(['INFO', 'keyspace'], textReply);
-      networkMs = Math.min(networkMs, this.#pace.nowMs() - askedMs);
-    }
-    return accepted({ ...opened.value, pace: this.#pace, networkMs });
+    return opened.ok ? accepted({ ...opened.value, pace: this.#pace }) : opened;
   }
 }
