@@ -38,11 +38,16 @@ type Found = Pick<AnswerOf<'messageSearch'>, 'messages' | 'notes' | 'problems'> 
 const timeOf = (life: MessageLife): number | null =>
   life.delay?.dueWallMs ?? life.storedWallMs ?? life.sentWallMs;
 
-/** Continues the search until it is over or has `limit` messages. Ctrl-C stops it, because the nodes keep nothing. */
+/**
+ * Continues the search until it is over or has `limit` messages. Ctrl-C stops it, because the nodes keep nothing.
+ * `onEarlyHit` gets the messages that are found while the search has to go on. It does not get those of a full page,
+ * which belong to a long list.
+ */
 async function searchAll(
   { ask, cluster, progress, interruption }: Invocation,
   body: BodyInputOf<'messageSearch'>,
   limit: number,
+  onEarlyHit?: (life: MessageLife) => void,
 ): Promise<Found> {
   const query = cluster === DEFAULT_CLUSTER ? {} : { cluster };
   const pages: AnswerOf<'messageSearch'>[] = [];
@@ -57,6 +62,8 @@ async function searchAll(
     const page = await ask('searching', 'messageSearch', { query, body: { ...body, ...more } });
     pages.push(page);
     count += page.messages.length;
+    if (page.next !== null && page.messages.length < more.limit)
+      for (const life of page.messages) onEarlyHit?.(life);
     if (performance.now() - toldMs < PROGRESS_EVERY_MS || page.next === null) continue;
     toldMs = performance.now();
     progress.note(`searching: ${Math.floor(100 * page.progress)}%, ${count} found; Ctrl-C stops`);
@@ -119,15 +126,17 @@ function lifeText(paint: Paint, life: MessageLife): string {
   ].join('');
 }
 
+const rowOf = (paint: Paint, life: MessageLife): string[] => [
+  at(timeOf(life)).trim() || '-',
+  life.topic,
+  life.id,
+  life.content?.key ?? '-',
+  life.deliveries.map((one) => `${one.consumerGroup}: ${stateText(paint, one)}`).join(', ') ||
+    (life.transaction ? TRANSACTION_WORDS[life.transaction] : life.fate),
+];
+
 function listText(paint: Paint, messages: readonly MessageLife[]): string {
-  const rows = messages.map((life) => [
-    at(timeOf(life)).trim() || '-',
-    life.topic,
-    life.id,
-    life.content?.key ?? '-',
-    life.deliveries.map((one) => `${one.consumerGroup}: ${stateText(paint, one)}`).join(', ') ||
-      (life.transaction ? TRANSACTION_WORDS[life.transaction] : life.fate),
-  ]);
+  const rows = messages.map((life) => rowOf(paint, life));
   return `${table(paint, [messages.every(({ delay }) => delay) ? 'DUE' : 'TIME', 'TOPIC', 'ID', 'KEY', 'STATE'], rows)}\n${counted(messages.length, 'message')}; 'pollux message find ID' tells the life of one`;
 }
 
@@ -188,11 +197,13 @@ async function findAtBrokers(
     fromWallMs: wallMsOfMoment(from),
     untilWallMs: wallMsOfMoment(until),
   };
-  const found = await searchAll(invocation, body, limit);
+  const { paint, progress } = invocation;
+  const found = await searchAll(invocation, body, limit, (life) =>
+    progress.note(`found: ${rowOf(paint, life).join('  ')}`),
+  );
   const { messages, isComplete } = found;
   const notes = found.notes.map((note) => (note === BODIES_NOT_SEARCHED ? BODIES_HINT : note));
   if (messages.length === 0) return notFound({ ...found, notes }, delayed ? NO_DELAYED_TEXT : NOT_FOUND_TEXT);
-  const { paint } = invocation;
   const told =
     messages.length > TOLD_IN_FULL
       ? listText(paint, messages)
