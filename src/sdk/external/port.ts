@@ -38,13 +38,18 @@ export type Outgoing = Pick<ReceivedMessage, 'id' | 'key' | 'body' | 'properties
   readonly delayMs: number;
 };
 
+/** `fields` alternates names and values. */
+function fieldOf(fields: CheckedMessage['encoded']['fields'], name: string): string | Buffer | undefined {
+  for (let at = 0; at < fields.length; at += 2) if (fields[at] === name) return fields[at + 1];
+  return undefined;
+}
+
 export function outgoingOf(
   id: string,
   { key, delayMs, record, encoded: { fields } }: CheckedMessage,
 ): Outgoing {
-  const fieldOf = (name: string) => fields.find((_, at) => at % 2 === 1 && fields[at - 1] === name);
-  const body = fieldOf('body') ?? '';
-  const properties = fieldOf('properties');
+  const body = fieldOf(fields, 'body') ?? '';
+  const properties = fieldOf(fields, 'properties');
   return {
     id,
     key: key ?? null,

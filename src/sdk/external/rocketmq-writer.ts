@@ -19,6 +19,7 @@ import {
   startClient,
   withOwnIds,
 } from './rocketmq-client.ts';
+import { withCheaperRequests } from './rocketmq-requests.ts';
 
 type Connection = { readonly started: Promise<Result<Started<Producer>>>; sends: number };
 
@@ -46,13 +47,14 @@ export class RocketmqWriter implements Writer {
 
   /** The client sends one message in each request, so those of one key wait for each other. */
   write(messages: readonly Outgoing[]): Promise<ExternalAttempt>[] {
+    if (!this.#place.isOrdered) return messages.map((message) => this.#send(message));
     const lastOfKey = new Map<string | null, Promise<ExternalAttempt>>();
     const unsent = refusedAttempt(
       { code: 'brokerUnreachable', message: 'An earlier message of the same key was not acknowledged.' },
       true,
     );
     return messages.map((message) => {
-      const before = this.#place.isOrdered && message.key !== null ? lastOfKey.get(message.key) : undefined;
+      const before = message.key === null ? undefined : lastOfKey.get(message.key);
       const attempt =
         before?.then(({ kind }) => (kind === 'acknowledged' ? this.#send(message) : unsent)) ??
         this.#send(message);
@@ -70,15 +72,14 @@ export class RocketmqWriter implements Writer {
     const library = await loadRocketmq();
     if (!library.ok) return library;
     // The SDK retries by itself, and has to know when a message may have been written.
-    return startClient(this.#place, (address) =>
-      withOwnIds(
-        new library.value.Producer({
-          ...clientOptionsOf(address, this.#options),
-          topic: this.#place.topic,
-          maxAttempts: 1,
-        }),
-      ),
-    );
+    return startClient(this.#place, (address) => {
+      const producer = new library.value.Producer({
+        ...clientOptionsOf(address, this.#options),
+        topic: this.#place.topic,
+        maxAttempts: 1,
+      });
+      return withOwnIds(withCheaperRequests(producer));
+    });
   }
 
   /** Stops the client once its last send has ended. */
