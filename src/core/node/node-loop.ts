@@ -41,6 +41,7 @@ import type { NodeFinding } from './node-health.ts';
 import { createPendingRequests, Outgoing, type PendingRequests, Proposals } from './pending-requests.ts';
 import type { NodeEffect, NodeInput, NodeOptions, PeerMessage } from './ports.ts';
 import { RequestRouter } from './request-router.ts';
+import { Rest } from './rest.ts';
 import { Snapshots } from './snapshots.ts';
 
 /**
@@ -81,14 +82,6 @@ function comesOnce(input: NodeInput): boolean {
 }
 
 const TICK_MS = { busy: 10, atRest: 50 } as const;
-/** How long a node keeps the short interval between ticks after it was given work. */
-const BUSY_FOR_MS = 3_000;
-
-/** Whether the input may begin work that ticks drive. Heartbeats, probe results and the nodes' routine messages do not. */
-function endsRest(input: NodeInput): boolean {
-  if (input.kind !== 'peer') return ['request', 'persisted', 'broker', 'handOver'].includes(input.kind);
-  return input.message.kind === 'forward' && input.message.request.type !== 'readBarrier';
-}
 
 /** Inputs that wait for the disk, in order of arrival. The limit applies only to inputs that would be repeated. */
 export class Inbox {
@@ -138,7 +131,7 @@ export class NodeLoop {
   readonly #members: MemberChanges;
   #persistOut: { readonly id: number; readonly sinceMs: number; readonly hasSnapshot: boolean } | null = null;
   #isSettleAsked = false;
-  #busyUntilMs = Number.NEGATIVE_INFINITY;
+  readonly #rest = new Rest();
   /** When this node's state was last known to be up to date. */
   #currentMs = Number.NEGATIVE_INFINITY;
   readonly #snapshots: Snapshots;
@@ -210,7 +203,7 @@ export class NodeLoop {
     const lateMs = this.#coordinator.lateness.note(now.monotonicMs, input.kind === 'tick');
     if (lateMs > 0) this.#raft.discount(lateMs);
     if (lateMs > 0 || (input.kind === 'tick' && this.#persistOut !== null)) this.#keepAlive(now);
-    if (endsRest(input)) this.#busyUntilMs = now.monotonicMs + BUSY_FOR_MS;
+    this.#rest.noteInput(input, this.state(), now.monotonicMs);
     if (this.#waits(input, now)) this.#enqueue(input);
     else {
       this.#handle(input, now);
@@ -264,7 +257,7 @@ export class NodeLoop {
   tickIntervalMs({ monotonicMs }: Instant): number {
     const { heartbeatIntervalMs } = this.#options.raft;
     const isLed = (this.#leaderWatch.heardAgoMs(monotonicMs) ?? Infinity) < 2 * heartbeatIntervalMs;
-    if (!isLed || monotonicMs < this.#busyUntilMs || this.#coordinator.hasDoubts()) return TICK_MS.busy;
+    if (!isLed || this.#rest.isBusy(monotonicMs) || this.#coordinator.hasDoubts()) return TICK_MS.busy;
     // A follower's tick is due a little after the next heartbeat, so that the runtime can handle both at once.
     if (!this.leads()) return TICK_MS.atRest + TICK_MS.busy;
     // A whole number of ticks spans a heartbeat interval. The extra millisecond allows for a timer that fires early.
@@ -627,6 +620,7 @@ export class NodeLoop {
   #apply(entry: RaftEntry, now: Instant): void {
     const at = { index: entry.index, term: entry.term };
     const applied = this.#applied.apply(entry);
+    this.#rest.noteApplied(applied?.command ?? null, now.monotonicMs);
     this.#snapshots.entryApplied(entry.data.byteLength);
     this.#clients.committed(at, applied?.result ?? accepted(null), applied?.command.type === 'member.join');
     this.#comparison.adoptMembers(this.state());
