@@ -1,7 +1,7 @@
 /** What a job may use: the connections to brokers, its node, and the results of other jobs. */
 
 import type { BirpcReturn } from 'birpc';
-import type { BrokerAccessPorts } from '../brokers/host.ts';
+import type { BrokerAccessPorts, HostCalls } from '../brokers/host.ts';
 import type { WithBrokers } from '../brokers/kinds.ts';
 import type { TimerPort } from '../core/node/ports.ts';
 import type { Result } from '../core/primitives/refusal.ts';
@@ -14,7 +14,7 @@ import type { NodeCalls } from './ports.ts';
 import type { ReportSettings } from './report/settings.ts';
 import type { SharedResults } from './shared-results.ts';
 
-export type RemoteNode = Pick<BirpcReturn<NodeCalls>, keyof NodeCalls>;
+export type RemoteNode = Pick<BirpcReturn<NodeCalls>, keyof NodeCalls> & Pick<HostCalls, 'setTask'>;
 
 /** How this node reaches brokers. */
 export type BrokerPorts = BrokerAccessPorts & {

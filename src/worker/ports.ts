@@ -24,6 +24,7 @@ import type { Closing } from '../core/topics/closings.ts';
 import type { Declaration } from '../core/topics/consumer-groups.ts';
 import type { SampledHolder } from '../core/topics/readings.ts';
 import type { Finding, Job } from '../core/topics/samples.ts';
+import type { PackedSetTask } from '../core/topics/tasks.ts';
 import type { Views } from './governance-port.ts';
 import type { InspectionCalls } from './node-side/inspection.ts';
 import type { MessageCalls } from './node-side/messages.ts';
@@ -66,7 +67,7 @@ export type AlertContext = {
 };
 
 /** The functions of the node that the worker thread can call. */
-export type NodeCalls = HostCalls &
+export type NodeCalls = Omit<HostCalls, 'setTask'> &
   SamplingCalls &
   NotificationCalls &
   InspectionCalls &
@@ -80,6 +81,8 @@ export type NodeCalls = HostCalls &
       readonly revision: number;
       readonly applications: readonly Application[] | null;
     };
+    /** `HostCalls.setTask`, in the form that is cheap to copy between the threads. */
+    packedSetTask(...values: Parameters<HostCalls['setTask']>): Promise<Result<PackedSetTask>>;
     /** The ids of the raised alerts that have one of these names. */
     raisedIds(names: readonly AlertName[]): ReadonlySet<string>;
     /** The broker sets that have a master. */

@@ -15,8 +15,9 @@ import type { NodeName } from '../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import { sampledClients } from '../core/topics/clients.ts';
 import { GOVERNANCE_LIMITS } from '../core/topics/limits.ts';
+import { unpackSetTask } from '../core/topics/tasks.ts';
 import type { FeaturePorts } from './feature.ts';
-import type { BrokerPorts } from './job-ports.ts';
+import type { BrokerPorts, RemoteNode } from './job-ports.ts';
 import { runJob } from './jobs.ts';
 import { StateMirror } from './mirror.ts';
 import { PeerWorkers } from './peer-workers.ts';
@@ -80,6 +81,15 @@ const callsOf = (results: SharedResults, peers: PeerWorkers, scheduler: () => Sc
   ping: () => undefined,
 });
 
+/** Adds `setTask` to the node's calls. They are a proxy that answers every name, so they cannot be spread into a new object. */
+function withSetTasks(calls: BirpcReturn<NodeCalls, WorkerCalls>): RemoteNode {
+  const setTask: RemoteNode['setTask'] = async (set, mustBeCurrent) => {
+    const task = await calls.packedSetTask(set, mustBeCurrent);
+    return task.ok ? accepted(unpackSetTask(task.value)) : task;
+  };
+  return Object.create(calls, { setTask: { value: setTask } });
+}
+
 /**
  * Builds the mirror and the logger. Neither throws when the message port to the node is closed, because the leader's
  * features keep running for a moment after that.
@@ -109,7 +119,7 @@ export function serveNode(port: MessagePort, brokers: BrokerPorts, others: reado
   const run: JobRunner = (job) =>
     runJob(
       {
-        node,
+        node: remote,
         brokers,
         withBrokers: onBrokers,
         results: () => results,
@@ -127,7 +137,7 @@ export function serveNode(port: MessagePort, brokers: BrokerPorts, others: reado
         restMs: 0,
       };
     });
-  const inOwnTail = (query: TailQuery) => findInOwnTail(node, brokers.dataDirectory, query);
+  const inOwnTail = (query: TailQuery) => findInOwnTail(remote, brokers.dataDirectory, query);
   const peers = new PeerWorkers({
     others,
     send: (to, bytes) => void node.send(to, bytes),
@@ -145,10 +155,11 @@ export function serveNode(port: MessagePort, brokers: BrokerPorts, others: reado
       eventNames: ['send', 'log', 'ticked'],
     },
   );
+  const remote = withSetTasks(node);
   const findInTail: TailFinder = (keeper, query) =>
     keeper === brokers.self ? inOwnTail(query) : peers.findInTail(keeper, query);
   const host = {
-    node,
+    node: remote,
     brokers,
     pace: new SearchPace(brokers.clock),
     findInTail,
@@ -157,7 +168,7 @@ export function serveNode(port: MessagePort, brokers: BrokerPorts, others: reado
   };
   const onBrokers: WithBrokers = (request) => withBrokers(host, request);
   const scheduler: Scheduler = new Scheduler({
-    node,
+    node: remote,
     results,
     brokers,
     withBrokers: onBrokers,

@@ -1,6 +1,7 @@
 /** The parts of the replicated state that the governance worker gets. It never sees the whole state. */
 
 import type { IdcLoss } from '../alerts/idc-losses.ts';
+import { must } from '../primitives/assert.ts';
 import type { ClusterName, GroupName, NodeName, SiteName } from '../primitives/identifiers.ts';
 import { compareText } from '../primitives/lists.ts';
 import { nameHash } from '../primitives/name-hash.ts';
@@ -18,7 +19,7 @@ import {
 } from '../state/rocketmq/broker-set-state.ts';
 import { proxiesOf } from '../state/rocketmq/proxies.ts';
 import { declarationInForce } from '../state/rocketmq/queue-changes.ts';
-import { placeOf } from '../state/rocketmq/topic-places.ts';
+import { placeFinder, placeOf } from '../state/rocketmq/topic-places.ts';
 import { DEAD_LETTER_PREFIX, isSystemTopic, RETRY_PREFIX } from '../state/rocketmq/topic-queries.ts';
 import type { MetadataState } from '../state/state.ts';
 import { isWhollyPaused } from '../state/tier/consumer-groups.ts';
@@ -97,18 +98,72 @@ function isReportedElsewhere(
   return false;
 }
 
-function* topicsOfSet(state: MetadataState, name: GroupName) {
+/**
+ * A set's topics in the form in which they cross to the worker's thread. Copying a map with thousands of entries would cost both
+ * threads more than the scan that finds them.
+ */
+type PackedTopics = {
+  /** The JSON text of the list of names. */
+  readonly names: string;
+  /** The distinct settings of the topics' queues. */
+  readonly kinds: readonly SetQueues[];
+  /** For each name, the position of its settings in `kinds`. */
+  readonly kindNumbers: Uint32Array;
+};
+
+export type PackedSetTask = Omit<SetTask, 'topics'> & { readonly topics: PackedTopics };
+
+function unpackTopics({ names, kinds, kindNumbers }: PackedTopics): SetTask['topics'] {
+  const list: readonly string[] = JSON.parse(names);
   const topics = new Map<string, SetQueues>();
+  for (const [position, topic] of list.entries())
+    topics.set(topic, must(kinds[kindNumbers[position] ?? -1], 'each topic has its settings'));
+  return topics;
+}
+
+/** The topics are unpacked when they are first read. A job whose master does not answer never reads them. */
+export function unpackSetTask(packed: PackedSetTask): SetTask {
+  let topics: SetTask['topics'] | null = null;
+  return {
+    ...packed,
+    get topics() {
+      topics ??= unpackTopics(packed.topics);
+      return topics;
+    },
+  };
+}
+
+/** Resuming the scan costs more than reading one topic. */
+const TOPICS_PER_STEP = 64;
+
+function* topicsOfSet(
+  state: MetadataState,
+  name: GroupName,
+): Steps<Pick<PackedSetTask, 'topics' | 'reportedElsewhere'>> {
+  const names: string[] = [];
+  const kindNumbers: number[] = [];
+  const kinds = new Map<SetQueues, number>();
   const reportedElsewhere = new Set<string>();
+  const placeIn = placeFinder(name);
+  let scanned = 0;
   for (const [topic, places] of state.topicQueues) {
-    yield VALUE_WORK_BYTES;
-    const place = placeOf(places, name);
+    scanned += 1;
+    if (scanned % TOPICS_PER_STEP === 0) yield TOPICS_PER_STEP * VALUE_WORK_BYTES;
+    const place = placeIn(places);
     const isOfGroup = topic.startsWith(RETRY_PREFIX) || topic.startsWith(DEAD_LETTER_PREFIX);
     if (place === null || (!isOfGroup && isSystemTopic(state, topic))) continue;
-    topics.set(topic, place);
+    const kindNumber = kinds.get(place) ?? kinds.size;
+    if (kindNumber === kinds.size) kinds.set(place, kindNumber);
+    names.push(topic);
+    kindNumbers.push(kindNumber);
     if (topic.startsWith(RETRY_PREFIX) && isReportedElsewhere(state, name, topic, places))
       reportedElsewhere.add(topic.slice(RETRY_PREFIX.length));
   }
+  const topics = {
+    names: JSON.stringify(names),
+    kinds: [...kinds.keys()],
+    kindNumbers: Uint32Array.from(kindNumbers),
+  };
   return { topics, reportedElsewhere };
 }
 
@@ -180,7 +235,7 @@ export function* setTaskOf(
   name: GroupName,
   wallMs: number,
   idcLosses: readonly IdcLoss[] = [],
-): Steps<Result<SetTask>> {
+): Steps<Result<PackedSetTask>> {
   // The scan of the topics yields, and the state may change meanwhile. So everything that must be consistent is read
   // after the scan.
   const routed = yield* topicsOfSet(state, name);

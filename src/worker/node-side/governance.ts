@@ -5,7 +5,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Worker } from 'node:worker_threads';
-import type { HostCalls, StreamsTask } from '../../brokers/host.ts';
+import type { StreamsTask } from '../../brokers/host.ts';
 import { type Catalog, catalogOf } from '../../brokers/streams/catalog.ts';
 import { isNamed } from '../../core/alerts/board.ts';
 import type { AlertName } from '../../core/alerts/catalogue.ts';
@@ -294,8 +294,8 @@ export class Governance implements GovernancePort {
   }
 
   #brokerCalls(): Pick<
-    HostCalls,
-    | 'setTask'
+    NodeCalls,
+    | 'packedSetTask'
     | 'setBrokers'
     | 'setsBeside'
     | 'isDeclaredOnSets'
@@ -305,7 +305,7 @@ export class Governance implements GovernancePort {
   > {
     const { nodeApi, clock, inSlices } = this.#ports;
     return {
-      setTask: async (set, mustBeCurrent) => {
+      packedSetTask: async (set, mustBeCurrent) => {
         const current = mustBeCurrent ? await this.#current(GOVERNANCE_LEVEL) : accepted(null);
         if (!current.ok) return current;
         const { wallMs } = clock.now();

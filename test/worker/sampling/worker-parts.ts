@@ -7,7 +7,7 @@ import { catalogOf } from '../../../src/brokers/streams/catalog.ts';
 import { idcLossesIn } from '../../../src/core/alerts/idc-losses.ts';
 import type { GroupKey, GroupName } from '../../../src/core/primitives/identifiers.ts';
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
-import { setTaskOf } from '../../../src/core/topics/tasks.ts';
+import { setTaskOf, unpackSetTask } from '../../../src/core/topics/tasks.ts';
 import { inSlices } from '../../../src/platform/turns.ts';
 import type { BrokerPorts, RemoteNode } from '../../../src/worker/job-ports.ts';
 import { runJob } from '../../../src/worker/jobs.ts';
@@ -34,8 +34,11 @@ export function workerParts(
       current: async () => accepted(null),
     }),
     externalTasks: () => [],
-    setTask: (set: GroupName) =>
-      inSlices(setTaskOf(nodeApi.state(), set, 0, idcLossesIn(nodeApi.alerts(), clock.now().wallMs))),
+    setTask: async (set: GroupName) => {
+      const losses = idcLossesIn(nodeApi.alerts(), clock.now().wallMs);
+      const task = await inSlices(setTaskOf(nodeApi.state(), set, 0, losses));
+      return task.ok ? accepted(unpackSetTask(task.value)) : task;
+    },
     isDeclaredOnSets: (topic: string) => nodeApi.state().declaredTopics.has(topic),
     streamsTask: (group: GroupKey, names: readonly string[] | null) => {
       const topics = (catalog.topicsByGroup().get(group) ?? [])

@@ -39,6 +39,19 @@ export function placeOf<Place extends { readonly name: GroupName }>(
   return found?.name === name ? found : null;
 }
 
+/**
+ * `placeOf` for a scan of many topics. Most topics lie on the same sets, so the position in the previous topic is tried before a
+ * search.
+ */
+export function placeFinder(name: GroupName): (places: readonly SetQueues[]) => SetQueues | null {
+  let position = 0;
+  return (places) => {
+    if (places[position]?.name !== name) position = positionOf(places, name);
+    const found = places[position];
+    return found?.name === name ? found : null;
+  };
+}
+
 function withPlace<Place extends { readonly name: GroupName }>(
   places: readonly Place[],
   place: Place,

@@ -14,6 +14,7 @@ import {
 export const RETRY_PREFIX = '%RETRY%';
 export const DEAD_LETTER_PREFIX = '%DLQ%';
 export const TRACE_TOPIC = 'RMQ_SYS_TRACE_TOPIC';
+const REPLY_SUFFIX = '_REPLY_TOPIC';
 
 /** The topic through which a broker retries the messages of a POP consumer, without and with `enableRetryTopicV2`. */
 export const popRetryTopics = (consumerGroup: string, topic: string): readonly [string, string] => [
@@ -34,11 +35,11 @@ export const isBehindProxies = ({ topics, externalClusters }: MetadataState, key
 /** Whether brokers create the topic for their own use. That includes those named after their set or cluster. */
 export function isSystemTopic(state: MetadataState, topic: string): boolean {
   if (isReservedTopicName(topic)) return true;
-  const [place] = state.topicQueues.get(topic) ?? [];
-  const cluster = place && state.namedSets.get(place.name)?.cluster;
-  return (
-    place !== undefined && (topic === place.name || topic === cluster || topic === `${cluster}_REPLY_TOPIC`)
-  );
+  const place = state.topicQueues.get(topic)?.[0];
+  if (place === undefined) return false;
+  const cluster = state.namedSets.get(place.name)?.cluster;
+  const isReplyTopic = topic.endsWith(REPLY_SUFFIX) && topic === `${cluster}${REPLY_SUFFIX}`;
+  return topic === place.name || topic === cluster || isReplyTopic;
 }
 
 export const ruleOfTopic = (state: MetadataState, topic: string): TopicNear =>
