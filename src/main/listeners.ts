@@ -9,7 +9,7 @@ import type { HttpListenerPorts } from '../http/endpoint.ts';
 import { createHttpListener, type HttpListener } from '../http/listener.ts';
 import { systemTimers } from '../platform/clock.ts';
 import type { TailArchive } from '../platform/disk-log/tail-archive.ts';
-import { tuneForMuchReading } from '../platform/garbage-collection.ts';
+import { collectReadBuffers, tuneForMuchReading } from '../platform/garbage-collection.ts';
 import { bugLog, createLogThrottle } from '../platform/log-throttle.ts';
 import type { Logger } from '../platform/logger.ts';
 import type { TcpTransport } from '../platform/peers/transport.ts';
@@ -286,6 +286,7 @@ function rocketmqListenerOf(
           `the RocketMQ listener ended a connection: ${turnedAwayText(reason, settings.tlsSection)}`,
         );
       },
+      onLongRequest: collectReadBuffers,
       onPassedOver: tuneForMuchReading,
     },
   );

@@ -3,6 +3,7 @@
  * reads the flag after each collection. Nodes with little traffic and a small state keep the default.
  */
 import { getHeapStatistics } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { Worker } from 'node:worker_threads';
 import { setEngineFlag } from './engine-flags.ts';
 
@@ -13,11 +14,18 @@ const HOLDS_MUCH_BYTES = 192 * 1024 * 1024;
 const HOLDS_SOME_BYTES = 80 * 1024 * 1024;
 const WORTH_A_THREAD_BYTES = 32 * 1024 * 1024;
 const LOOK_INTERVAL_MS = 500;
+/** A body that is kept takes twice its length in buffers. V8 starts a major collection once buffers have grown by 32 MB or more. */
+const READ_BYTES_PER_COLLECTION = 8 * 1024 * 1024;
+/** The least time between two such collections, so that headers which only claim long bodies cannot keep the thread collecting. */
+const COLLECTIONS_APART_MS = 20;
 /** The value of `--heap-growing-percent` that leaves the choice to V8. */
 const ENGINE_DEFAULT = 0;
 
 let readsMuch = false;
 let growingPercent: number = ENGINE_DEFAULT;
+let uncollectedBytes = 0;
+let collectedMs = Number.NEGATIVE_INFINITY;
+let collectYoung: (() => void) | null = null;
 
 function tune(): void {
   const { used_heap_size, external_memory } = getHeapStatistics();
@@ -43,6 +51,29 @@ export function tuneForMuchReading(): void {
   tune();
   // Buffers that another thread frees count until the next collection, and so cause major ones.
   setEngineFlag('--no-concurrent-array-buffer-sweeping');
+}
+
+/** Returns a function that runs a minor collection. It does nothing on a version of Node on which no flags are set. */
+function minorCollector(): () => void {
+  // The flag defines `gc` only in contexts that are created while it is set.
+  setEngineFlag('--expose-gc');
+  const collect: NodeJS.GCFunction | undefined = runInNewContext('globalThis.gc');
+  setEngineFlag('--no-expose-gc');
+  return () => collect?.({ type: 'minor' });
+}
+
+/**
+ * Counts the bytes of a long request, and runs a minor collection after every few megabytes. Reading allocates many buffers and few
+ * objects, so V8 sees no reason for a minor collection. On Node 24 the dead buffers then cause a major one, which marks the whole state.
+ */
+export function collectReadBuffers(bytes: number): void {
+  uncollectedBytes += bytes;
+  if (uncollectedBytes < READ_BYTES_PER_COLLECTION) return;
+  if (performance.now() - collectedMs < COLLECTIONS_APART_MS) return;
+  uncollectedBytes = 0;
+  collectYoung ??= minorCollector();
+  collectYoung();
+  collectedMs = performance.now();
 }
 
 /**

@@ -47,3 +47,21 @@ test('the beginning of a request that is dropped does not wait for a major colle
   const printed = execFileSync(process.execPath, line, { encoding: 'utf8', timeout: WAIT_LIMIT_MS });
   assert.ok(Number.parseInt(printed, 10) < 50 * 65_536, printed);
 });
+
+/** Reads eight bodies of 1 MB. Prints how many bytes of buffers are left. */
+const READER = `
+  const { collectReadBuffers, tuneForMuchReading } = await import(process.argv[1]);
+  tuneForMuchReading();
+  const before = process.memoryUsage().arrayBuffers;
+  for (let body = 0; body < 8; body += 1) {
+    Buffer.alloc(2 ** 20);
+    collectReadBuffers(2 ** 20);
+  }
+  console.log(process.memoryUsage().arrayBuffers - before);`;
+
+test('the buffers of long requests are freed after a few megabytes', () => {
+  const built = pathToFileURL(join(repositoryRoot, 'dist/src/platform/garbage-collection.js')).href;
+  const line = ['--input-type=module', '--eval', READER, built];
+  const printed = execFileSync(process.execPath, line, { encoding: 'utf8', timeout: WAIT_LIMIT_MS });
+  assert.ok(Number.parseInt(printed, 10) < 2 * 2 ** 20, printed);
+});

@@ -285,7 +285,8 @@ function serve(
     },
     onTraffic: account.measure,
     onSlowReader: () => account.cut('slowReader'),
-    passesOver: (request) => {
+    passesOver: (request, frameBytes) => {
+      ports.onLongRequest(frameBytes);
       // A signature covers the whole body.
       if (listener.options.signatures?.requiredFor.has('register') === true) return false;
       const passesOver = COMMANDS.get(request.code)?.passesOver?.({ listener, channel, request }) === true;

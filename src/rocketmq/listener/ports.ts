@@ -102,6 +102,8 @@ export type RocketmqListenerPorts = {
   /** Called for a bug in a command. The other side gets an error without the detail. */
   readonly onBug: (error: Error, command: string) => void;
   readonly onTurnedAway: (address: string, reason: TurnedAway) => void;
+  /** Called when a long request begins to arrive, with its whole length. */
+  readonly onLongRequest: (bytes: number) => void;
   /** Called for each long request whose body is discarded as it arrives. */
   readonly onPassedOver: () => void;
 };

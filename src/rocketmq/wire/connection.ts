@@ -124,7 +124,8 @@ export class RemotingConnection {
     this.#socket = socket;
     this.#bounds = bounds;
     this.#handlers = handlers;
-    const passesOver: PassesOver = (begun) => !begun.isResponse && handlers.passesOver?.(begun) === true;
+    const passesOver: PassesOver = (begun, frameBytes) =>
+      !begun.isResponse && handlers.passesOver?.(begun, frameBytes) === true;
     this.#reader = new FrameReader(bounds.frameBytes, passesOver);
     socket.setNoDelay(true);
     socket.setTimeout(bounds.idleMs, () => this.#finish({ kind: 'idle', idleMs: bounds.idleMs }));

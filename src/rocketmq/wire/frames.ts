@@ -128,8 +128,11 @@ type Head = {
   readonly headerEnd: number;
 };
 
-/** Gets a command with the beginning of its long body. If true, the rest of the body is dropped as it arrives. */
-export type PassesOver = (begun: RemotingCommand) => boolean;
+/**
+ * Gets a command with the beginning of its long body, and the length of its whole frame. If true, the rest of the body is dropped as
+ * it arrives.
+ */
+export type PassesOver = (begun: RemotingCommand, frameBytes: number) => boolean;
 
 export class FrameReader {
   readonly #limitBytes: number;
@@ -188,7 +191,7 @@ export class FrameReader {
     const command = readCommand(seen, head);
     if (command.kind === 'damaged') return this.#breakBy(command.damage);
     this.#arriving = command.value;
-    if (this.#passesOver(command.value)) {
+    if (this.#passesOver(command.value, frameBytes)) {
       this.#arriving = Object.assign(command.value, { isPassedOver: true as const });
       this.#missingBytes = frameBytes - this.waitingBytes;
       this.#pieces.clear();

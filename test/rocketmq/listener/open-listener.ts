@@ -72,6 +72,7 @@ export async function openListener(
       isOperator: () => true,
       onBug: (error) => bugs.push(error),
       onTurnedAway: (_address, reason) => turnedAway.push(reason),
+      onLongRequest: () => undefined,
       onPassedOver: () => {
         passedOver += 1;
       },
