@@ -104,7 +104,7 @@ const mayImport = {
     '^src/core/(state/applications/bounds|topics/flows/losses)',
     '^src/(sdk|contract)/',
     '^src/brokers/(kafka/client/records|rocketmq/own-property)',
-    '^src/platform/disk-log/durable-names',
+    '^src/platform/(disk-log/durable-names|engine-flags)',
     ...npm('@duckdb', '@aws-sdk', 'p-limit', 'zod'),
     node,
   ],

@@ -3,6 +3,7 @@ import { ArchiveError } from '../../archive/archive-error.ts';
 import { ARCHIVE_LIMITS, DAY_MS } from '../../archive/limits.ts';
 import { openStore } from '../../archive/stores/open-store.ts';
 import { Archiver } from '../../archive/writing/archiver.ts';
+import { keepHeapSmall } from '../../archive/writing/heap.ts';
 import { topicsToArchive } from '../../archive/writing/preflight.ts';
 import type { AskTier } from '../../archive/writing/tier-view.ts';
 import type { ArchiverLog } from '../../archive/writing/topic-context.ts';
@@ -68,6 +69,7 @@ export async function runArchiver(invocation: Invocation, options: RunOptions): 
       ask,
       log: logOf(invocation),
     });
+    keepHeapSmall();
     const archived = await archiver.run(stop);
     if (!archived.ok) return archiveFailure(archived.refusal);
     return done({ messages: archived.value }, `archived ${counted(archived.value, 'message')}`);
