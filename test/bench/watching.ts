@@ -4,27 +4,31 @@
  */
 import { setTimeout as pause } from 'node:timers/promises';
 import Table from 'cli-table3';
+import { eventually } from '../support/eventually.ts';
+import { logLinesOf } from '../support/node-output.ts';
+import type { TierNode } from '../support/tier.ts';
 import type { Benchmark, Outcome, Progress, Selection, Size } from './benchmark.ts';
 import { startFarm } from './fleet/farm.ts';
 import { declareTopics, startManaged, watchDisturbances } from './fleet/managed.ts';
 import { startSentinel } from './fleet/sentinel.ts';
 import { type Servers, startRealServers } from './fleet/servers.ts';
 import { measureUsage, type Usage, type Windows } from './fleet/usage.ts';
-import { rounded } from './samples.ts';
 
-const GOAL_TIMES_SENTINEL = 5;
 const WRITES_PER_SECOND = 50;
 const TOPICS_PER_GROUP = 10;
 const SIZES = {
-  full: { few: 10, some: 40, many: 1_000, seconds: 60, rounds: 3 },
-  tiny: { few: 1, some: 2, many: 4, seconds: 1, rounds: 1 },
+  full: { few: 10, some: 40, more: 100, many: 1_000, seconds: 20, rounds: 3 },
+  tiny: { few: 1, some: 2, more: 3, many: 4, seconds: 1, rounds: 1 },
 } as const satisfies Record<Size, unknown>;
-/** Before the first window the processes settle for as long as a window lasts, up to this limit. */
+/** Before the first window the nodes settle for as long as a window lasts, up to this limit. */
 const LONGEST_SETTLING_SECONDS = 30;
+/** A Sentinel compiles no code and starts no thread, so it needs no more than this. */
+const SENTINEL_SETTLING_MS = 1_000;
 
-const PARTS = ['empty', '10', '40', '40-writes', '1000', '1000-topics'] as const;
+const PARTS = ['empty', '10', '40', '40-writes', '100', '1000', '1000-topics'] as const;
 type Part = (typeof PARTS)[number];
-const JUDGED: readonly Part[] = ['40', '1000'];
+/** The most that the leader may take in a part, in percent of a core. */
+const GOAL_PERCENT: Readonly<Partial<Record<Part, number>>> = { empty: 1.5, 40: 4 };
 
 type Load = {
   readonly groups: number;
@@ -49,10 +53,9 @@ type Row = {
   readonly tier: TierUsage;
   readonly sentinel: Usage | null;
 };
-type JudgedRow = Row & { readonly aboveEmptyPercent: number; readonly timesSentinel: number };
 
 function loadsOf(size: Size, modelGroups: number | null): Readonly<Record<Part, Load>> {
-  const { few, some } = SIZES[size];
+  const { few, some, more } = SIZES[size];
   const many = modelGroups ?? SIZES[size].many;
   const idle = { servers: 'real', topics: 0, writesPerSecond: 0 } as const;
   return {
@@ -60,6 +63,7 @@ function loadsOf(size: Size, modelGroups: number | null): Readonly<Record<Part, 
     10: { ...idle, groups: few },
     40: { ...idle, groups: some },
     '40-writes': { ...idle, groups: some, writesPerSecond: WRITES_PER_SECOND },
+    100: { ...idle, groups: more },
     1000: { ...idle, servers: 'model', groups: many },
     '1000-topics': { ...idle, servers: 'model', groups: many, topics: many * TOPICS_PER_GROUP },
   };
@@ -70,10 +74,17 @@ async function withServers<Value>(load: Load, use: (servers: Servers) => Promise
   return use(servers).finally(servers.close);
 }
 
+/** A leader without topics starts its governance worker only after half a minute. A window before that would leave the worker out. */
+const workerStarted = (leader: TierNode): Promise<unknown> =>
+  eventually(
+    `the governance worker of ${leader.name} has started`,
+    async () => logLinesOf(leader, /"governance\.started"/).length > 0,
+  );
+
 async function measureTier(
   load: Load,
   servers: Servers,
-  windows: Windows,
+  windows: Windows & { readonly awaitsWorker: boolean },
   progress: Progress,
 ): Promise<TierUsage> {
   const { tier, admin } = await startManaged(servers.groups, progress);
@@ -84,6 +95,7 @@ async function measureTier(
     progress(`all groups are whole; the leader is ${leader.name}, pid ${leader.pid()}`);
     let disturbances = watchDisturbances(tier);
     const settle = async (): Promise<void> => {
+      if (windows.awaitsWorker && load.groups > 0) await workerStarted(leader);
       await windows.settle();
       disturbances = watchDisturbances(tier);
     };
@@ -113,7 +125,8 @@ async function measureSentinel(
   try {
     const pids = [sentinel.pid()];
     progress(`all groups are whole; pid ${pids.join()}`);
-    return (await measureUsage(pids, servers, load, windows, progress)).first;
+    const settle = (): Promise<void> => pause(SENTINEL_SETTLING_MS);
+    return (await measureUsage(pids, servers, load, { ...windows, settle }, progress)).first;
   } finally {
     await sentinel.stop();
   }
@@ -123,7 +136,7 @@ const fixed = (value: number, digits: number): string => (Number.isNaN(value) ? 
 const cellOf = (usage: Usage | null): string =>
   usage === null ? '-' : `${fixed(usage.percent, 2)} % ${fixed(usage.megabytes, 0).padStart(4)} MB`;
 
-function tableOf(rows: readonly JudgedRow[]): string {
+function tableOf(rows: readonly Row[]): string {
   const head = [
     'groups',
     'topics',
@@ -132,8 +145,7 @@ function tableOf(rows: readonly JudgedRow[]): string {
     'follower',
     'follower',
     'Sentinel',
-    'above empty',
-    'ratio',
+    'goal',
     'disturbed',
   ];
   const table = new Table({
@@ -141,49 +153,42 @@ function tableOf(rows: readonly JudgedRow[]): string {
     colAligns: head.map(() => 'right'),
     style: { head: [], border: [], compact: true },
   });
-  for (const { load, tier, sentinel, aboveEmptyPercent, timesSentinel } of rows) {
+  for (const { part, load, tier, sentinel } of rows) {
     table.push([
       load.groups === 0 ? 'none' : `${load.groups} ${load.servers}`,
       load.topics,
       fixed(tier.writesPerSecond, 0),
       ...[tier.leader, ...tier.followers, sentinel].map(cellOf),
-      ...(load.groups === 0 ? ['-', '-'] : [`${fixed(aboveEmptyPercent, 2)} %`, fixed(timesSentinel, 2)]),
+      part in GOAL_PERCENT ? `${GOAL_PERCENT[part]} %` : '-',
       tier.disturbances,
     ]);
   }
   return table.toString();
 }
 
-function outcomeOf(measured: readonly Row[], { seconds, rounds }: Windows): Outcome {
-  const emptyPercent = measured.find(({ part }) => part === 'empty')?.tier.leader.percent;
-  const rows = measured.map((row): JudgedRow => {
-    const aboveEmptyPercent = rounded(row.tier.leader.percent - (emptyPercent ?? 0));
-    const timesSentinel = rounded(aboveEmptyPercent / (row.sentinel?.percent ?? Number.NaN));
-    return { ...row, aboveEmptyPercent, timesSentinel };
-  });
-  const judged = rows.filter(({ part }) => JUDGED.includes(part));
-  const worst =
-    judged.toSorted((one, other) => one.timesSentinel - other.timesSentinel).at(-1) ?? rows.at(-1);
-  const sizes = judged.map(({ load }) => `${load.groups} ${load.servers}`).join(' and ');
-  const baseline = emptyPercent === undefined ? "; without the row 'empty' nothing is subtracted" : '';
+const meetsGoal = ({ part, tier }: Row): boolean => tier.leader.percent <= (GOAL_PERCENT[part] ?? Infinity);
+
+function outcomeOf(rows: readonly Row[], { seconds, rounds }: Windows): Outcome {
+  const shown = rows.find(({ part }) => part === '40') ?? rows.at(-1);
+  const figure = shown?.tier.leader.percent ?? Number.NaN;
+  const peer = shown?.sentinel?.percent ?? Number.NaN;
   return {
-    figure: worst?.aboveEmptyPercent ?? Number.NaN,
-    peer: worst?.sentinel?.percent ?? Number.NaN,
-    ratio: worst?.timesSentinel ?? Number.NaN,
+    figure,
+    peer,
+    ratio: figure / peer,
     unit: '% of a core',
-    met: judged.length > 0 && judged.every(({ timesSentinel }) => timesSentinel <= GOAL_TIMES_SENTINEL),
-    goal:
-      `above an empty node, the leader takes at most ${GOAL_TIMES_SENTINEL} times a Sentinel's processor time ` +
-      (judged.length > 0 ? `at ${sizes} groups` : `in the rows ${JUDGED.join(' and ')}, which did not run`),
-    comparedWith: `one Redis Sentinel that watches ${worst?.load.groups} masters`,
+    met: rows.some(({ part }) => part in GOAL_PERCENT) && rows.every(meetsGoal),
+    goal: `the leader takes at most ${GOAL_PERCENT.empty} % of a core without groups, and ${GOAL_PERCENT[40]} % with 40 idle groups`,
+    comparedWith: `one Redis Sentinel that watches ${shown?.load.groups} masters`,
     details: { windows: rounds, windowSeconds: seconds, rows },
-    table: `${tableOf(rows)}\nshare of one core and resident memory, median of ${rounds} x ${seconds} s${baseline}`,
+    table: `${tableOf(rows)}\nshare of one core and resident memory, median of ${rounds} x ${seconds} s`,
   };
 }
 
 async function measure(size: Size, progress: Progress, selection: Selection): Promise<Outcome> {
   const seconds = selection.seconds ?? SIZES[size].seconds;
-  const windows: Windows = {
+  const windows = {
+    awaitsWorker: size === 'full',
     seconds,
     rounds: selection.rounds ?? SIZES[size].rounds,
     settle: () => pause(Math.min(seconds, LONGEST_SETTLING_SECONDS) * 1_000),
