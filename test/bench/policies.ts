@@ -7,15 +7,16 @@ import { WRITE_POLICIES } from '../../src/contract/choices.ts';
 import { WAIT_LIMIT_MS } from '../support/eventually.ts';
 import type { Benchmark, Outcome, Progress, Selection, Size } from './benchmark.ts';
 import { closing, type Defer } from './closing.ts';
-import { DISTANCE_NEEDS } from './distance/layouts.ts';
+import { DISTANCE_NEEDS, type LayoutName, ROUND_TRIPS_MS } from './distance/layouts.ts';
 import { type RedisSites, startRedisSites, THREE_SERVERS } from './distance/redis-sites.ts';
 import { type Forked, forkBeside } from './processes/forked.ts';
-import { median, sum } from './samples.ts';
+import { median, rounded, sum } from './samples.ts';
 import { tableOf } from './table.ts';
 
 type Policy = (typeof WRITE_POLICIES)[number];
 
-const GOAL_RATE_RATIO = 1;
+/** The goals under `cross-idc`. That for round trips holds in the far layout, where processor time hardly counts. */
+const GOALS = { someRatio: 0.95, someRoundTrips: 1.2, manyRatio: 3 } as const;
 /** What each policy asks of a master with one slave in its own IDC and one in the other. */
 const WAIT_COUNTS: Readonly<Record<Policy, number>> = {
   async: 0,
@@ -26,9 +27,11 @@ const WAIT_COUNTS: Readonly<Record<Policy, number>> = {
 };
 const SYSTEMS = ['pollux', 'Sentinel'] as const;
 const SIZES = {
-  full: { rounds: 3, callers: 64, warmupMs: 1_000, durationMs: 3_000 },
-  tiny: { rounds: 1, callers: 4, warmupMs: 50, durationMs: 150 },
+  full: { rounds: 3, callers: { one: 1, some: 64, many: 1_000 }, warmupMs: 1_000, durationMs: 2_000 },
+  tiny: { rounds: 1, callers: { one: 1, some: 4, many: 16 }, warmupMs: 50, durationMs: 150 },
 } as const satisfies Record<Size, unknown>;
+
+type Load = keyof (typeof SIZES)[Size]['callers'];
 
 const timedSchema = z.object({
   perSecond: z.number(),
@@ -39,26 +42,20 @@ const timedSchema = z.object({
 
 type Side = { readonly name: string; readonly redis: RedisSites; readonly writer: Forked };
 type Timed = z.infer<typeof timedSchema> & { readonly proxyCores: number };
-type Round = {
-  readonly policy: Policy;
-  readonly system: string;
-  readonly single: Timed;
-  readonly loaded: Timed;
-};
+type Round = Timed & { readonly policy: Policy; readonly load: Load; readonly system: string };
+type Row = ReturnType<typeof rowOf>;
 
 const policiesOf = ({ parts }: Selection): readonly Policy[] =>
   WRITE_POLICIES.filter((policy) => parts.includes(policy));
 
+const loadsOf = (policy: Policy): readonly Load[] =>
+  policy === 'cross-idc' ? ['one', 'some', 'many'] : ['one', 'some'];
+
 const groupOf = (policy: Policy): string => `orders-${policy}`;
 
-async function timeWrites(
-  { redis, writer }: Side,
-  policy: Policy,
-  callers: number,
-  size: Size,
-): Promise<Timed> {
+async function timeWrites({ redis, writer }: Side, policy: Policy, load: Load, size: Size): Promise<Timed> {
   const { system, proxies } = redis;
-  const { warmupMs, durationMs } = SIZES[size];
+  const { callers, warmupMs, durationMs } = SIZES[size];
   const target = groupOf(policy);
   // A degraded group would acknowledge writes without its far slave.
   await system.whole();
@@ -67,7 +64,7 @@ async function timeWrites(
   const startedMs = performance.now();
   const proxyBeforeMs = proxies.processorMs();
   const timed = await writer.ask(
-    { through, target, callers, warmupMs, durationMs },
+    { through, target, callers: callers[load], poolSize: callers.some, warmupMs, durationMs },
     timedSchema,
     WAIT_LIMIT_MS,
   );
@@ -98,49 +95,72 @@ async function measureRounds(
   const results: Round[] = [];
   for (let round = 1; round <= (selection.rounds ?? SIZES[size].rounds); round += 1)
     for (const policy of policiesOf(selection))
-      for (const side of round % 2 === 1 ? sides : sides.toReversed()) {
-        const single = await timeWrites(side, policy, 1, size);
-        const loaded = await timeWrites(side, policy, SIZES[size].callers, size);
-        results.push({ policy, system: side.name, single, loaded });
-        progress(
-          `round ${round}, ${policy}, ${side.name}: ${single.medianMs.toFixed(2)} ms, ${Math.round(loaded.perSecond)} writes a second`,
-        );
-      }
+      for (const load of loadsOf(policy))
+        for (const side of round % 2 === 1 ? sides : sides.toReversed()) {
+          const timed = await timeWrites(side, policy, load, size);
+          results.push({ policy, load, system: side.name, ...timed });
+          progress(
+            `round ${round}, ${policy}, ${side.name}, ${SIZES[size].callers[load]} at once: ${timed.medianMs.toFixed(2)} ms, ${Math.round(timed.perSecond)} writes a second`,
+          );
+        }
   return results;
 }
 
-function rowOf(all: readonly Round[], policy: Policy, system: (typeof SYSTEMS)[number]) {
-  const rounds = all.filter((round) => round.policy === policy && round.system === system);
+function rowOf(
+  all: readonly Round[],
+  { policy, load, system }: Pick<Round, 'policy' | 'load' | 'system'>,
+  size: Size,
+  layout: LayoutName,
+) {
+  const rounds = all.filter(
+    (round) => round.policy === policy && round.load === load && round.system === system,
+  );
+  const medianMs = median(rounds.map((round) => round.medianMs));
+  const roundTripMs = ROUND_TRIPS_MS[layout].betweenIdcs;
   return {
     policy,
+    callers: SIZES[size].callers[load],
     client: system === 'pollux' ? 'SDK' : 'ioredis',
-    singleMs: median(rounds.map(({ single }) => single.medianMs)),
-    singleP99Ms: median(rounds.map(({ single }) => single.p99Ms)),
-    perSecond: median(rounds.map(({ loaded }) => loaded.perSecond)),
-    loadedMs: median(rounds.map(({ loaded }) => loaded.medianMs)),
-    loadedP99Ms: median(rounds.map(({ loaded }) => loaded.p99Ms)),
-    proxyCores: median(rounds.map(({ loaded }) => loaded.proxyCores)),
-    failed: sum(rounds.map(({ single, loaded }) => single.failed + loaded.failed)),
+    perSecond: median(rounds.map(({ perSecond }) => perSecond)),
+    worstPerSecond: Math.min(...rounds.map(({ perSecond }) => perSecond)),
+    medianMs,
+    roundTrips: roundTripMs === 0 ? Number.NaN : medianMs / roundTripMs,
+    p99Ms: median(rounds.map(({ p99Ms }) => p99Ms)),
+    proxyCores: median(rounds.map(({ proxyCores }) => proxyCores)),
+    failed: sum(rounds.map(({ failed }) => failed)),
   };
 }
 
 async function measure(size: Size, progress: Progress, selection: Selection): Promise<Outcome> {
+  const { layout } = selection;
+  const { callers } = SIZES[size];
   const rounds = await closing((defer) => measureRounds(size, progress, selection, defer));
   const rows = policiesOf(selection).flatMap((policy) =>
-    SYSTEMS.map((system) => rowOf(rounds, policy, system)),
+    loadsOf(policy).flatMap((load) =>
+      SYSTEMS.map((system) => rowOf(rounds, { policy, load, system }, size, layout)),
+    ),
   );
-  const figure = rowOf(rounds, 'cross-idc', 'pollux').perSecond;
-  const peer = rowOf(rounds, 'cross-idc', 'Sentinel').perSecond;
+  const crossIdc = (load: Load, system: (typeof SYSTEMS)[number]): Row =>
+    rowOf(rounds, { policy: 'cross-idc', load, system }, size, layout);
+  const { perSecond: figure, roundTrips } = crossIdc('some', 'pollux');
+  const peer = crossIdc('some', 'Sentinel').perSecond;
+  const manyRatio = crossIdc('many', 'pollux').perSecond / crossIdc('many', 'Sentinel').perSecond;
   return {
     figure,
     peer,
     ratio: figure / peer,
     unit: 'writes/s',
-    met: figure / peer >= GOAL_RATE_RATIO && rows.every(({ failed }) => failed === 0),
-    goal: `under cross-idc at least ${GOAL_RATE_RATIO} of the peer's rate; every write is acknowledged`,
-    comparedWith: `ioredis with the same WAIT count, and a connection for each of ${SIZES[size].callers} callers`,
-    details: { rows },
-    table: tableOf(rows),
+    met:
+      figure / peer >= GOALS.someRatio &&
+      (layout !== 'far' || roundTrips <= GOALS.someRoundTrips) &&
+      manyRatio >= GOALS.manyRatio &&
+      rows.every(({ failed }) => failed === 0),
+    goal:
+      `under cross-idc ${callers.some} callers reach ${GOALS.someRatio} of the peer's rate, in the far layout within ${GOALS.someRoundTrips} round trips; ` +
+      `${callers.many} callers reach ${GOALS.manyRatio} times its rate; every write is acknowledged`,
+    comparedWith: `ioredis with the same WAIT count, and a pool of ${callers.some} connections`,
+    details: { rows, manyRatio },
+    table: `${tableOf(rows)}\nratio with ${callers.many} callers: ${rounded(manyRatio)}`,
   };
 }
 

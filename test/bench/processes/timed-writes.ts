@@ -1,6 +1,7 @@
 /** Callers that each write to one target as fast as their writes are acknowledged. The answer has their rate and latency. */
 import { randomUUID } from 'node:crypto';
 import { z } from 'zod';
+import { must } from '../../../src/core/primitives/assert.ts';
 import { median, percentile } from '../samples.ts';
 import { clientThrough, throughSchema } from '../writing/through.ts';
 import type { WritingClient } from '../writing/writing-client.ts';
@@ -12,6 +13,8 @@ const question = z.strictObject({
   through: throughSchema,
   target: z.string(),
   callers: z.int().min(1),
+  /** The most connections of a plain client. */
+  poolSize: z.int().min(1),
   warmupMs: z.number(),
   durationMs: z.number(),
 });
@@ -33,13 +36,16 @@ async function writeFor(clients: readonly WritingClient[], target: string, durat
   return { latenciesMs, failed, elapsedMs: performance.now() - startedMs };
 }
 
-answerQuestions(question, async ({ through, target, callers, warmupMs, durationMs }) => {
-  // WAIT blocks its connection. So a plain client gets a connection for each caller, as from a pool, while the SDK shares one.
-  const shared = through.kind === 'pollux' ? clientThrough(through) : null;
-  const clients = Array.from({ length: callers }, () => shared ?? clientThrough(through));
+answerQuestions(question, async ({ through, target, callers, poolSize, warmupMs, durationMs }) => {
+  // WAIT blocks its connection, so plain callers are spread over a pool. The SDK's callers share one producer.
+  const poolLength = through.kind === 'pollux' ? 1 : Math.min(callers, poolSize);
+  const pool = Array.from({ length: poolLength }, () => clientThrough(through));
+  const clients = Array.from({ length: callers }, (_, nth) =>
+    must(pool[nth % poolLength], 'a pool has clients'),
+  );
   await writeFor(clients, target, warmupMs);
   const { latenciesMs, failed, elapsedMs } = await writeFor(clients, target, durationMs);
-  for (const client of new Set(clients)) await client.close();
+  for (const client of pool) await client.close();
   if (latenciesMs.length === 0) throw new Error(`none of ${failed} writes to ${target} was acknowledged`);
   return {
     perSecond: (1_000 * latenciesMs.length) / elapsedMs,
