@@ -1,4 +1,7 @@
-/** The gateway's processor time for a send, under `wrk`, beside that of bare Fastify for a request and of the SDK for a message. */
+/**
+ * The rate of sends through the gateway under `wrk`, beside that of the SDK with as many callers. Bare Fastify shows what
+ * HTTP alone costs.
+ */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { z } from 'zod';
@@ -6,16 +9,22 @@ import { Producer } from '../../src/sdk/producer.ts';
 import { startGateway } from '../support/gateway.ts';
 import { prepareGround, TOPIC } from '../support/ground.ts';
 import { run } from '../support/tarball.ts';
-import type { Benchmark } from './benchmark.ts';
+import type { Benchmark, Outcome } from './benchmark.ts';
 import { forkBeside } from './processes/forked.ts';
 import { processorTimeMs } from './processes/processor-time.ts';
-import { median, rounded } from './samples.ts';
+import { median } from './samples.ts';
+import { tableOf } from './table.ts';
 
 const CALLERS = 64;
-const GOAL_RATIO = 2;
+const GOAL_RATIO = 0.4;
 const SIZES = { full: { rounds: 3, seconds: 4 }, tiny: { rounds: 1, seconds: 1 } } as const;
 const MESSAGE = { body: 'x'.repeat(100) };
 const PATH = `/v1/topics/${TOPIC}/messages`;
+const SENDERS = ['gateway', 'fastify', 'sdk'] as const;
+
+/** `us` is the processor time of one send. */
+type Cost = { readonly perSecond: number; readonly us: number };
+type Round = Readonly<Record<(typeof SENDERS)[number], Cost>>;
 
 async function sendFor(producer: Producer, seconds: number): Promise<number> {
   const untilMs = performance.now() + 1_000 * seconds;
@@ -28,8 +37,36 @@ async function sendFor(producer: Producer, seconds: number): Promise<number> {
   return sent;
 }
 
-const measure: Benchmark['measure'] = async (size, progress) => {
-  const { rounds, seconds } = SIZES[size];
+function rowOf(rounds: readonly Round[], sender: keyof Round) {
+  const rates = rounds.map((round) => round[sender].perSecond);
+  return {
+    sender,
+    perSecond: median(rates),
+    worstPerSecond: Math.min(...rates),
+    processorUs: median(rounds.map((round) => round[sender].us)),
+  };
+}
+
+function outcomeOf(rounds: readonly Round[]): Outcome {
+  const rows = SENDERS.map((sender) => rowOf(rounds, sender));
+  const figure = rowOf(rounds, 'gateway').perSecond;
+  const peer = rowOf(rounds, 'sdk').perSecond;
+  return {
+    figure,
+    peer,
+    ratio: figure / peer,
+    unit: 'messages/s',
+    met: figure / peer >= GOAL_RATIO,
+    goal: `at least ${GOAL_RATIO} of the SDK's rate`,
+    comparedWith: `the SDK with ${CALLERS} callers`,
+    details: { rows, rounds },
+    table: tableOf(rows),
+  };
+}
+
+const measure: Benchmark['measure'] = async (size, progress, selection) => {
+  const rounds = selection.rounds ?? SIZES[size].rounds;
+  const seconds = selection.seconds ?? SIZES[size].seconds;
   const { tier, close } = await prepareGround({ layout: [{ group: 'orders-a', sites: ['idc-a', 'idc-b'] }] });
   const ours = await startGateway(tier);
   const bare = forkBeside('bare-server');
@@ -53,7 +90,7 @@ const measure: Benchmark['measure'] = async (size, progress) => {
     if (/Non-2xx|Socket errors/.test(report)) throw new Error(report);
     return Number(/(\d+) requests in/.exec(report)?.[1]);
   };
-  const cost = async (pid: number, work: () => Promise<number>) => {
+  const cost = async (pid: number, work: () => Promise<number>): Promise<Cost> => {
     const beforeMs = processorTimeMs(pid);
     const count = await work();
     return {
@@ -67,7 +104,7 @@ const measure: Benchmark['measure'] = async (size, progress) => {
       z.object({ url: z.string() }),
       30_000,
     );
-    const all = [];
+    const all: Round[] = [];
     // The first round warms up.
     for (let round = 0; round <= rounds; round += 1) {
       const costs = {
@@ -78,19 +115,7 @@ const measure: Benchmark['measure'] = async (size, progress) => {
       progress(JSON.stringify(costs));
       if (round > 0) all.push(costs);
     }
-    const figure = median(all.map(({ gateway }) => gateway.us));
-    const peer = median(all.map(({ fastify, sdk }) => fastify.us + sdk.us));
-    const comparedWith = 'a request to bare Fastify plus one message of the SDK';
-    return {
-      figure,
-      peer,
-      ratio: rounded(figure / peer),
-      unit: 'µs',
-      met: figure <= GOAL_RATIO * peer,
-      goal: `at most ${GOAL_RATIO} times`,
-      comparedWith,
-      details: { rounds: all },
-    };
+    return outcomeOf(all);
   } finally {
     await Promise.all([ours.process.kill(), bare.end(), producer.close()]);
     await close();
@@ -98,7 +123,8 @@ const measure: Benchmark['measure'] = async (size, progress) => {
 };
 
 export const gateway: Benchmark = {
-  summary: 'processor time of a send through the gateway, against bare Fastify and the SDK',
+  summary: 'rate and processor time of sends through the gateway, against the SDK and bare Fastify',
   needs: ['wrk'],
+  options: ['seconds', 'rounds'],
   measure,
 };
