@@ -6,14 +6,14 @@ import type { RouteAnswer } from '../contract/routes.ts';
 import { backoffMs, pause, SDK_LIMITS } from './limits.ts';
 import type { RouteClient } from './route-client.ts';
 
-/** Writes to one topic that began at the same moment. They share a timer. */
+/** Writes to one topic that began in the same turn of the event loop. They share a timer. */
 type Watch = { writes: number; readonly settled: () => void };
 
 export class RouteNews {
   readonly #routes: RouteClient;
   readonly #onNews: (route: RouteAnswer) => void;
   readonly #closing: AbortSignal;
-  /** The watches that began in the current tick, by topic. */
+  /** The watches that began in the current turn, by topic. */
   readonly #watches = new Map<string, Watch>();
   /** The number of overdue watches of each topic. A topic is long-polled while it has any. */
   readonly #overdue = new Map<string, number>();
@@ -53,7 +53,8 @@ export class RouteNews {
       },
     };
     this.#watches.set(topic, watch);
-    process.nextTick(() => this.#watches.delete(topic));
+    // A server sends each message from another callback, so a watch for each tick would cost a timer for each message.
+    setImmediate(() => this.#watches.delete(topic));
     return watch;
   }
 
