@@ -5,7 +5,7 @@
 
 import type { Socket } from 'node:net';
 import type { ConnectionOptions } from 'node:tls';
-import { AbstractConnector, Command, Pipeline, Redis, ReplyError } from 'ioredis';
+import { AbstractConnector, Redis, ReplyError } from 'ioredis';
 import { splitAddress } from '../core/primitives/address.ts';
 import { messageOf } from '../core/primitives/error-message.ts';
 import { resolver } from '../net/outbound/resolver.ts';
@@ -132,24 +132,17 @@ export async function openConnection(target: ConnectionTarget): Promise<Opened> 
 
 export type Reply = readonly [error: Error | null, value: unknown];
 
-const AS_TEXT = { replyEncoding: 'utf8' } as const;
+type FlatCommand = { readonly command: string; readonly words: readonly (string | Buffer)[] };
+
 /** The RESP headers of bulk strings, precomputed for lengths below 256. */
 const WORD_HEADS = Array.from({ length: 256 }, (_, bytes) => `\r\n$${bytes}\r\n`);
 
-/**
- * Encodes a command directly. ioredis flattens and converts every argument, which is a large part of a producer's
- * work.
- */
-class FlatCommand extends Command {
-  constructor(name: string, words: (string | Buffer)[]) {
-    super(name, [], AS_TEXT);
-    this.args = words;
-  }
-
-  override toWritable(): string | Buffer {
-    const chunks: Buffer[] = [];
-    let text = `*${this.args.length + 1}${WORD_HEADS[this.name.length]}${this.name}`;
-    for (const word of this.args as (string | Buffer)[]) {
+function encode(commands: readonly FlatCommand[]): string | Buffer {
+  const chunks: Buffer[] = [];
+  let text = '';
+  for (const { command, words } of commands) {
+    text += `*${words.length + 1}${WORD_HEADS[command.length]}${command}`;
+    for (const word of words) {
       const bytes = Buffer.byteLength(word);
       text += WORD_HEADS[bytes] ?? `\r\n$${bytes}\r\n`;
       if (typeof word === 'string') text += word;
@@ -159,18 +152,40 @@ class FlatCommand extends Command {
       }
     }
     text += '\r\n';
-    return chunks.length === 0 ? text : Buffer.concat([...chunks, Buffer.from(text)]);
   }
+  return chunks.length === 0 ? text : Buffer.concat([...chunks, Buffer.from(text)]);
 }
 
-/** Sends the commands as one pipeline. */
+/**
+ * Sends one or more commands in one write, and resolves with their replies in order. If the connection ends, the missing
+ * replies are errors. Never rejects.
+ *
+ * The pipeline of ioredis converts every argument and makes several promises for each command, which is a large part of
+ * a producer's work. So ioredis only reads the replies here, and passes each to the next entry of its `commandQueue`.
+ */
 export function sendTogether(
   { redis }: Connection,
-  commands: readonly { readonly command: string; readonly words: (string | Buffer)[] }[],
-): Promise<readonly Reply[] | null> {
-  const pipeline = new Pipeline(redis);
-  for (const { command, words } of commands) pipeline.sendCommand(new FlatCommand(command, words));
-  return pipeline.exec();
+  commands: readonly FlatCommand[],
+): Promise<readonly Reply[]> {
+  const { stream, status, commandQueue } = redis;
+  if (status !== 'ready' || !stream.writable)
+    return Promise.resolve(commands.map(() => [new Error('the connection was closed'), null]));
+  const encoded = encode(commands);
+  return new Promise((resolve) => {
+    const replies: Reply[] = [];
+    const take = (reply: Reply): void => {
+      if (replies.push(reply) === commands.length) resolve(replies);
+    };
+    const command = {
+      name: 'batch',
+      args: [],
+      resolve: (value: unknown) => take([null, Buffer.isBuffer(value) ? value.toString() : value]),
+      reject: (error: Error) => take([error, null]),
+    };
+    const entry = { command, stream, select: 0 };
+    for (let left = commands.length; left > 0; left -= 1) commandQueue.push(entry);
+    stream.write(encoded);
+  });
 }
 
 /** The meaning of a failed Redis command for a client, which decides whether and where to retry. */
