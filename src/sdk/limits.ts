@@ -36,8 +36,25 @@ export const SDK_LIMITS = {
   propertiesPerMessage: 64,
   /** The most messages of one producer that may be waiting for their outcome. */
   messagesInFlight: 10_000,
-  /** Connections of one producer to one master: while the slaves of one batch are waited for, another is written. */
-  writeConnectionsPerGroup: 2,
+  /** The connections of one producer to one master. Each has one batch in flight. */
+  writeConnections: {
+    /** A producer opens and keeps this many at any distance: while one batch waits for the slaves, another is written. */
+    near: 2,
+    /** With a longer round trip it may open one for each `roundTripMsEach` of it, and at most `most`. */
+    roundTripMsEach: 4,
+    most: 8,
+    /** The acknowledged batches that it takes to know the round trip. The first ones after a failover are slow. */
+    roundsToMeasure: 8,
+    /**
+     * A batch takes an equal share of this many messages before another free connection gets some. Then producer and
+     * master work at once, and a link that paces its packets, as BBR does, holds no message back for a large batch.
+     */
+    spreadMessages: 64,
+    /** An extra connection is closed after this time without a write, and at the latest after twice this time. */
+    idleMs: 5_000,
+    /** After a failed attempt to add a connection, the next attempt waits this long. */
+    refusedPauseMs: 5_000,
+  },
   /** The most messages and bytes that share one WAIT. */
   messagesPerBatch: 256,
   bytesPerBatch: 2 * 1024 * 1024,

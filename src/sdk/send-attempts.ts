@@ -16,7 +16,7 @@ import { ORIGIN_FIELD } from '../core/streams/origin.ts';
 import { OUTDATED_ROUTE } from '../core/streams/queue-changes.ts';
 import { type ExternalOptions, outgoingOf, type RouteCluster } from './external/port.ts';
 import { ExternalWriters } from './external/writers.ts';
-import { type ChannelPoolSettings, GroupChannels } from './group-channels.ts';
+import { GroupChannels, type GroupChannelsSettings } from './group-channels.ts';
 import { backoffMs, SDK_LIMITS } from './limits.ts';
 import { PASSING_REFUSALS } from './node-http.ts';
 import { type CheckedMessage, wrongInput } from './producer-input.ts';
@@ -48,7 +48,7 @@ export type Call = {
   full: Map<string, string> | null;
 };
 
-type Settings = ChannelPoolSettings & {
+type Settings = GroupChannelsSettings & {
   readonly retryUnknown: boolean;
   readonly external: ExternalOptions;
   readonly routePollMs: number;
@@ -133,7 +133,10 @@ export class SendAttempts {
     return Date.now() - (this.#confirmedWallMs.get(route) ?? 0) >= SDK_LIMITS.readOnlyRouteMs;
   }
 
-  /** Makes one attempt for each message. Those for one broker group use one connection, so that they share a WAIT. */
+  /**
+   * Makes one attempt for each message. Those for one broker group use one connection, so that they share a WAIT, unless
+   * another connection has earlier writes of a message's key.
+   */
   #attempt(call: Call, sends: readonly Send[], route: RouteAnswer): Promise<unknown> {
     const cluster = route.external?.clusters.find(({ writable }) => writable);
     if (cluster !== undefined && allowsWrites(route.permission))
@@ -151,8 +154,11 @@ export class SendAttempts {
         continue;
       }
       const { group, queue } = choice.value;
-      const shared = channels.find(({ terms }) => terms.group === group.group);
-      const channel = shared ?? this.#channels.channelFor(route.revision.incarnation, group, queue);
+      // A topic has a single queue in order to keep all its messages in order, whatever their keys.
+      const key = group.writeQueues === 1 ? route.topic : send.message.key;
+      const pool = this.#channels.poolOf(route.revision.incarnation, group);
+      const shared = channels.find(({ terms }) => terms === pool.terms);
+      const channel = (key === undefined ? undefined : pool.holderOf(key)) ?? shared ?? pool.soonest();
       if (shared === undefined) channels.push(channel);
       const { encoded, delayMs } = send.message;
       const command = writeCommand(route, {
@@ -161,7 +167,7 @@ export class SendAttempts {
         delayMs,
         isFenced: isFenced && !this.#withoutScripts.has(group.group),
       });
-      writes.push(this.#write(call, send, channel, queue, command));
+      writes.push(this.#write(call, send, channel, queue, command, key));
     }
     return (writes.length === 1 && writes[0]) || Promise.all(writes);
   }
@@ -223,8 +229,9 @@ export class SendAttempts {
     channel: WriteChannel,
     queue: number,
     { command, words }: Pick<WriteRequest, 'command' | 'words'>,
+    key: string | undefined,
   ): Promise<void> {
-    const write = channel.write({ command, words, bytes: send.message.encoded.bytes, call });
+    const write = channel.write({ command, words, bytes: send.message.encoded.bytes, key, call });
     const { group, epoch } = channel.terms;
     return write.then((attempt) => {
       if (attempt.kind !== 'acknowledged') return this.#judge(call, send, group, attempt);

@@ -11,7 +11,7 @@
 import type { ConnectionOptions } from 'node:tls';
 import { messageOf } from '../core/primitives/error-message.ts';
 import { SDK_LIMITS } from './limits.ts';
-import { MemoryGauge } from './memory-gauge.ts';
+import type { MemoryGauge } from './memory-gauge.ts';
 import {
   type Connection,
   classifyError,
@@ -36,7 +36,10 @@ export type ChannelSettings = {
   readonly tls: ConnectionOptions | null;
   /** The longest that one WAIT blocks. A write with too few replicas is not resent: the next WAIT covers it. */
   readonly waitRoundMs: number;
+  readonly memory: MemoryGauge;
   readonly onOpen: () => void;
+  /** Gets the time from sending a batch to its acknowledgement, if the first WAIT has brought that. */
+  readonly onAcknowledged: (roundMs: number) => void;
   readonly onClose: (detail: string) => void;
 };
 
@@ -45,6 +48,8 @@ export type WriteRequest = {
   readonly command: 'xadd' | 'eval';
   readonly words: (string | Buffer)[];
   readonly bytes: number;
+  /** Writes with the same key must not overtake each other. */
+  readonly key?: string | undefined;
   /** Writes of the same call are never split over batches. The deadline is on the clock of `performance.now()`. */
   readonly call: { readonly deadlineMs: number; readonly signal?: AbortSignal | undefined };
 };
@@ -79,7 +84,11 @@ export class WriteChannel {
   /** Writes that were sent to the master, and wait for enough replicas. */
   #written: Pending[] = [];
   #connection: Connection | null = null;
-  readonly #memory = new MemoryGauge();
+  /** The keys of the writes in `#queue` and `#written`. An aborted write counts, because it may still be on its way. */
+  readonly #keys = new Set<string>();
+  #busySinceMs: number | null = null;
+  #lastWriteMs: number | null = null;
+  readonly #memory: MemoryGauge;
   /** Since when every write has been refused with NOREPLICAS; null while the master takes writes. */
   #shortSinceMs: number | null = null;
   #lastShortMs = 0;
@@ -96,6 +105,7 @@ export class WriteChannel {
   constructor(terms: ChannelTerms, settings: ChannelSettings) {
     this.terms = terms;
     this.#settings = settings;
+    this.#memory = settings.memory;
     this.#done = this.#run();
   }
 
@@ -105,6 +115,29 @@ export class WriteChannel {
 
   get isOpening(): boolean {
     return this.#state === 'open' && this.#connection === null;
+  }
+
+  /** When the batch in flight was sent; null while the channel is free. */
+  get busySinceMs(): number | null {
+    return this.#busySinceMs;
+  }
+
+  /** When the channel last took up writes; null if it has never had one. */
+  get lastWriteMs(): number | null {
+    return this.#lastWriteMs;
+  }
+
+  /** The number of writes that are not sent yet. */
+  get queued(): number {
+    return this.#queue.length;
+  }
+
+  get isEmpty(): boolean {
+    return this.#queue.length + this.#written.length === 0;
+  }
+
+  holds(key: string): boolean {
+    return this.#keys.has(key);
   }
 
   /**
@@ -119,14 +152,17 @@ export class WriteChannel {
         detail: 'the connection was closed',
       });
     }
-    const { command, words, bytes, call } = request;
+    const { command, words, bytes, key, call } = request;
     const { deadlineMs, signal } = call;
+    if (key !== undefined) this.#keys.add(key);
+    if (this.#queue.length === 0) this.#lastWriteMs = performance.now();
     let forget: (() => void) | undefined;
     const attempt = new Promise<WriteAttempt>((settle) => {
       const write = {
         command,
         words,
         bytes,
+        key,
         call,
         settle,
         deadlineMs,
@@ -180,20 +216,32 @@ export class WriteChannel {
     this.#openedMs = performance.now();
     opened.connection.onClose(() => this.#fail('connectionLost', 'the connection was closed'));
     this.#settings.onOpen();
-    while (await this.#hasWork()) await this.#round(opened.connection);
+    while (await this.#hasWork()) {
+      await this.#round(opened.connection);
+      this.#releaseKeys();
+    }
     this.#fail('connectionLost', 'the channel was retired');
   }
 
-  /** Waits for a write, then for the end of this turn of the event loop, so that writes of one turn share a WAIT. */
+  /**
+   * Waits for a write, then for the end of this turn of the event loop, so that writes of one turn share a WAIT. That
+   * includes the next writes of the callers whom the last round has answered, which would otherwise miss a whole round.
+   */
   async #hasWork(): Promise<boolean> {
-    while (this.#state === 'open' && this.#queue.length === 0 && this.#written.length === 0) {
+    while (this.#state === 'open' && this.isEmpty) {
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
       this.#wake = null;
-      await new Promise((resolve) => setImmediate(resolve));
     }
-    return this.#state !== 'closed' && this.#queue.length + this.#written.length > 0;
+    await new Promise((resolve) => setImmediate(resolve));
+    return this.#state !== 'closed' && !this.isEmpty;
+  }
+
+  #releaseKeys(): void {
+    if (this.#keys.size === 0) return;
+    this.#keys.clear();
+    for (const { key } of [...this.#written, ...this.#queue]) if (key !== undefined) this.#keys.add(key);
   }
 
   async #round(connection: Connection): Promise<void> {
@@ -223,9 +271,12 @@ export class WriteChannel {
     // deadline.
     const transferMs = batch.reduce((sum, { bytes }) => sum + bytes, 0) / SDK_LIMITS.slowestBytesPerMs;
     const blockMs = waitMs + Math.floor(Math.max(0, Math.min(transferMs, latestMs - nowMs - waitMs)));
+    this.#busySinceMs = nowMs;
     const replies = (await this.#answerWithin(blockMs, sendTogether(connection, [...batch, wait]))) ?? [];
     if (connection.sessions() !== session) this.#fail('connectionLost', 'the connection changed');
-    this.#takeReplies(batch, replies);
+    this.#takeReplies(batch, replies, nowMs);
+    // A channel whose writes still lack replicas blocks again at once, so it is not free.
+    if (this.#written.length === 0) this.#busySinceMs = null;
   }
 
   /** Closes the channel if the answer fails, or takes more than the grace time beyond `blockMs`. */
@@ -300,7 +351,7 @@ export class WriteChannel {
   }
 
   /** Processes the XADD replies in order, then the reply of WAIT. A closed channel ignores its replies. */
-  #takeReplies(batch: readonly Pending[], replies: readonly Reply[]): void {
+  #takeReplies(batch: readonly Pending[], replies: readonly Reply[], sentMs: number): void {
     if (this.#state === 'closed') return;
     let deposed: string | null = null;
     const short: Pending[] = [];
@@ -338,6 +389,8 @@ export class WriteChannel {
       this.#fail('connectionLost', messageOf(waitError));
       return;
     }
+    if (replicas >= this.terms.waitCount && refused.size < batch.length)
+      this.#settings.onAcknowledged(performance.now() - sentMs);
     this.#settleWritten(replicas);
     if (short.length > 0) deposed ??= this.#settleShort(short, replicas);
     if (deposed !== null) this.#fail('connectionLost', deposed);

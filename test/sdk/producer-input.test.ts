@@ -271,12 +271,12 @@ test('one bad message refuses its whole batch', async () => {
   assert.equal(await client.dbsize(), 0);
 });
 
-test('many topics share the connections of one', async () => {
+test('many topics share one connection', async () => {
   serve({ writeQueues: 4 });
   const sender = producer();
   for (let topic = 0; topic < 20; topic += 1) await sender.send(`topic-${topic}`, { body: 'x' });
   assert.equal(await client.dbsize(), 20);
-  assert.equal(await figure('total_connections_received:'), SDK_LIMITS.writeConnectionsPerGroup);
+  assert.equal(await figure('total_connections_received:'), 1);
 });
 
 test('callers that await ready stay within the high-water mark, however many they are', async () => {

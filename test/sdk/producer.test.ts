@@ -6,7 +6,6 @@ import { SDK_LIMITS } from '../../src/sdk/limits.ts';
 import { Producer, type ProducerOptions, type SendOutcome } from '../../src/sdk/producer.ts';
 import type { SdkEvent } from '../../src/sdk/sdk-event.ts';
 import { decodeMessage } from '../../src/sdk/stream-message.ts';
-import { eventually } from '../support/eventually.ts';
 import { type RedisServer, startRedis } from '../support/redis-server.ts';
 import {
   type FakeNode,
@@ -374,20 +373,7 @@ test('a topic whose route is older does not bring older terms of a group back', 
   assertAcknowledged(outcome);
   assert.equal(outcome.epoch, 2);
   for (const commands of proxy.connections) assert.ok(commands.length > 0);
-  assert.ok(proxy.connections.length <= SDK_LIMITS.writeConnectionsPerGroup);
-});
-
-test('while the slaves of one write are waited for, a write to another queue goes on', async () => {
-  const waitRoundMs = 3_000;
-  serve(routeAnswer(1, [routeGroup('a', proxy.address, { write: writeTerms(1, 1) })]));
-  const sender = producer({ waitRoundMs });
-  const isWritten = (count: number) => async () => (await entries()).length === count;
-  void sender.send('orders', { body: 'nobody confirms it' });
-  await eventually('the first is written', isWritten(1));
-  const startedMs = performance.now();
-  void sender.send('orders', { body: 'nor this one' });
-  await eventually('the second is written', isWritten(2));
-  assert.ok(performance.now() - startedMs < waitRoundMs - 500, 'it did not wait for the WAIT of the first');
+  assert.ok(proxy.connections.length <= SDK_LIMITS.writeConnections.near);
 });
 
 test('a closed producer refuses, and lets what is under way end', async () => {

@@ -8,13 +8,17 @@ import { connect, createServer, type Socket } from 'node:net';
 export type ProxyVerdict =
   | 'pass'
   /** The request is not passed on; both sides are closed once what was passed before has been answered. */
-  | 'cut';
+  | 'cut'
+  /** The request, and all later ones of its connection, are passed on only by `release`. */
+  | 'hold';
 
 export type RedisProxy = {
   readonly address: string;
   /** Commands seen, by connection in the order of their opening: `XADD`, `WAIT`, ... */
   readonly connections: string[][];
   onCommand(judge: (command: readonly string[], connection: number) => ProxyVerdict): void;
+  /** Passes on what was held. */
+  release(): void;
   cutAll(): void;
   stop(): Promise<void>;
 };
@@ -23,6 +27,7 @@ export async function startRedisProxy(port: number): Promise<RedisProxy> {
   let judge: (command: readonly string[], connection: number) => ProxyVerdict = () => 'pass';
   const connections: string[][] = [];
   const sockets = new Set<Socket>();
+  const holding: Socket[] = [];
   const server = createServer((client) => {
     const number = connections.push([]) - 1;
     const upstream = connect(port, '127.0.0.1');
@@ -45,7 +50,12 @@ export async function startRedisProxy(port: number): Promise<RedisProxy> {
       unread = Buffer.concat([unread, chunk]);
       for (let request = takeRequest(unread); request !== null && !cut; request = takeRequest(unread)) {
         connections[number]?.push(request.command[0]?.toUpperCase() ?? '');
-        cut = judge(request.command, number) === 'cut';
+        const verdict = judge(request.command, number);
+        cut = verdict === 'cut';
+        if (verdict === 'hold') {
+          upstream.cork();
+          holding.push(upstream);
+        }
         if (!cut) upstream.write(unread.subarray(0, request.bytes));
         unread = unread.subarray(request.bytes);
       }
@@ -62,6 +72,9 @@ export async function startRedisProxy(port: number): Promise<RedisProxy> {
     connections,
     onCommand: (next) => {
       judge = next;
+    },
+    release: () => {
+      for (const upstream of holding.splice(0)) upstream.uncork();
     },
     cutAll: () => {
       for (const socket of sockets) socket.destroy();

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, describe, it, mock, type TestContext } from 'node:test';
 import { SDK_LIMITS } from '../../src/sdk/limits.ts';
+import { MemoryGauge } from '../../src/sdk/memory-gauge.ts';
 import { WriteChannel } from '../../src/sdk/write-channel.ts';
 import { startRedis } from '../support/redis-server.ts';
 
@@ -23,7 +24,9 @@ async function channelToShortMaster(t: TestContext): Promise<WriteChannel> {
     password: '',
     tls: null,
     waitRoundMs: 20,
+    memory: new MemoryGauge(),
     onOpen: ignore,
+    onAcknowledged: ignore,
     onClose: ignore,
   });
   t.after(async () => {
@@ -83,7 +86,9 @@ it('gives a large write the time that a slow line needs', async (t) => {
     password: '',
     tls: null,
     waitRoundMs: 20,
+    memory: new MemoryGauge(),
     onOpen: ignore,
+    onAcknowledged: ignore,
     onClose: ignore,
   });
   t.after(async () => {

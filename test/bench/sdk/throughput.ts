@@ -96,7 +96,7 @@ async function readBare(client: Redis, handler: () => Promise<void>): Promise<vo
 }
 
 async function throughIoredis({ master }: Stage, count: number): Promise<Turn> {
-  const clients = Array.from({ length: SDK_LIMITS.writeConnectionsPerGroup }, () =>
+  const clients = Array.from({ length: SDK_LIMITS.writeConnections.near }, () =>
     master.client({ protocol: 2 }),
   );
   const clientOf = (nth: number): Redis => must(clients[nth % clients.length], 'there are connections');
