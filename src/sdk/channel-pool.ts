@@ -30,6 +30,9 @@ export class ChannelPool {
   #roundTripMs = Number.POSITIVE_INFINITY;
   #rounds = 0;
   #growsFromMs = 0;
+  /** The channel that collects all writes until it begins another round, and when its present round began. */
+  #merge: { readonly channel: WriteChannel; readonly sinceMs: number } | null = null;
+  #mergesFromMs = 0;
   #sweep: NodeJS.Timeout | null = null;
 
   constructor(terms: ChannelTerms, settings: PoolSettings) {
@@ -47,8 +50,13 @@ export class ChannelPool {
    * because the master may refuse another connection. For the same reason only one channel opens at a time.
    */
   soonest(): WriteChannel {
+    const share = Math.min(
+      LIMITS.gatheredMessages * Math.max(1, this.#roundTripMs),
+      SDK_LIMITS.messagesPerBatch,
+    );
+    const merging = this.#mergeTarget();
+    if (merging !== null && merging.queued < share) return merging;
     const most = this.#most();
-    const share = LIMITS.spreadMessages / most;
     // If the round trip has turned out shorter than it seemed, the channels beyond the limit are left to become idle.
     const channels = this.#channels.length > most ? this.#channels.slice(0, most) : this.#channels;
     let best: WriteChannel | null = null;
@@ -79,14 +87,43 @@ export class ChannelPool {
     return Math.max(LIMITS.near, Math.min(needed, LIMITS.most));
   }
 
+  #noteRound(channel: WriteChannel, roundMs: number): void {
+    this.#rounds += 1;
+    this.#roundTripMs = Math.min(this.#roundTripMs, roundMs);
+    if (roundMs > LIMITS.slowRoundTrips * this.#roundTripMs) this.#beginMerge(channel);
+  }
+
+  /**
+   * After a partial resync, a slave of Redis 7.0 leaves Nagle's algorithm on, and so confirms only once in a round trip.
+   * Batches that take turns then need two round trips each, and a single batch needs one. So for one round all writes
+   * queue behind the newest batch, and callers that await their sends stay together from then on. That is tried only
+   * now and then, because it delays writes in vain where other clients wait for the same slave.
+   */
+  #beginMerge(ended: WriteChannel): void {
+    const nowMs = performance.now();
+    if (nowMs < this.#mergesFromMs) return;
+    this.#merge = null;
+    for (const channel of this.#channels) {
+      const sinceMs = channel.busySinceMs;
+      if (channel === ended || sinceMs === null || sinceMs < (this.#merge?.sinceMs ?? 0)) continue;
+      this.#merge = { channel, sinceMs };
+      this.#mergesFromMs = nowMs + LIMITS.mergePauseMs;
+    }
+  }
+
+  #mergeTarget(): WriteChannel | null {
+    if (this.#merge === null) return null;
+    const { channel, sinceMs } = this.#merge;
+    if (channel.usable && (channel.busySinceMs ?? sinceMs) === sinceMs) return channel;
+    this.#merge = null;
+    return null;
+  }
+
   #open(): WriteChannel {
     const channel: WriteChannel = new WriteChannel(this.terms, {
       ...this.#settings,
       memory: this.#memory,
-      onAcknowledged: (roundMs) => {
-        this.#rounds += 1;
-        this.#roundTripMs = Math.min(this.#roundTripMs, roundMs);
-      },
+      onAcknowledged: (roundMs) => this.#noteRound(channel, roundMs),
       onClose: (detail) => this.#onClose(channel, detail),
     });
     this.#channels.push(channel);

@@ -46,17 +46,20 @@ export const SDK_LIMITS = {
     /** The acknowledged batches that it takes to know the round trip. The first ones after a failover are slow. */
     roundsToMeasure: 8,
     /**
-     * A batch takes an equal share of this many messages before another free connection gets some. Then producer and
-     * master work at once, and a link that paces its packets, as BBR does, holds no message back for a large batch.
+     * A batch takes this many messages, or as many for each millisecond of the round trip, before another free connection
+     * gets some. Producer and master then work at once, which pays only if that work takes about as long as the trip.
      */
-    spreadMessages: 64,
+    gatheredMessages: 32,
+    /** After a round of this many round trips, the batches in flight are merged, at most once in `mergePauseMs`. */
+    slowRoundTrips: 1.5,
+    mergePauseMs: 1_000,
     /** An extra connection is closed after this time without a write, and at the latest after twice this time. */
     idleMs: 5_000,
     /** After a failed attempt to add a connection, the next attempt waits this long. */
     refusedPauseMs: 5_000,
   },
   /** The most messages and bytes that share one WAIT. */
-  messagesPerBatch: 256,
+  messagesPerBatch: 512,
   bytesPerBatch: 2 * 1024 * 1024,
   /** The most bytes of one `sendBatch`. Its messages share one WAIT even if they exceed the two limits above. */
   bytesPerCall: 4 * 1024 * 1024,

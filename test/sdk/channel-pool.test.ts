@@ -11,7 +11,7 @@ import { json, routeAnswer, routeGroup, startFakeNode } from './fake-node.ts';
 import { type ProxyVerdict, startRedisProxy } from './redis-proxy.ts';
 import { entriesOn } from './stream-entries.ts';
 
-const { near, most, roundsToMeasure, spreadMessages, idleMs } = SDK_LIMITS.writeConnections;
+const { near, most, roundsToMeasure, gatheredMessages, idleMs } = SDK_LIMITS.writeConnections;
 const FAR_MS = 100;
 /** The proxy holds back a write with this body. Its size gives the write more time than a test takes. */
 const HELD = 'x'.repeat(1_000_000);
@@ -30,12 +30,12 @@ async function stageWith(t: TestContext, roundTripMs: number, writeQueues = 2) {
   const node = await startFakeNode(({ url }) =>
     json(routeAnswer(1, groups, { topic: url.pathname.split('/').at(-1) ?? '' })),
   );
-  const state = { nowMs: Math.ceil(performance.now()), held: 0, connectionsAllowed: most + 1 };
+  const state = { nowMs: Math.ceil(performance.now()), roundTripMs, held: 0, connectionsAllowed: most + 1 };
   t.mock.method(performance, 'now', () => state.nowMs);
   t.mock.timers.enable({ apis: ['setInterval'] });
   proxy.onCommand((command, connection): ProxyVerdict => {
     if (connection >= state.connectionsAllowed) return 'cut';
-    if (command[0] === 'WAIT') state.nowMs += roundTripMs;
+    if (command[0] === 'WAIT') state.nowMs += state.roundTripMs;
     if (!command.includes(HELD)) return 'pass';
     state.held += 1;
     return 'hold';
@@ -105,16 +105,43 @@ for (const [distance, roundTripMs, connections] of [
     },
   );
 
-test('a far producer spreads the writes of one turn over its free connections', BOUNDED, async (t) => {
-  const { proxy, send, occupy, finish } = await stageWith(t, FAR_MS);
-  await occupy(most);
-  await finish();
-  for (const commands of proxy.connections) commands.length = 0;
-  for (let nth = 0; nth < spreadMessages; nth += 1) send({ body: 'one of many' });
-  await finish();
-  for (const commands of proxy.connections)
-    assert.equal(commands.filter((command) => command === 'XADD').length, spreadMessages / most);
-});
+for (const [distance, roundTripMs, batches] of [
+  ['nearby', 1, 2],
+  ['far', FAR_MS, 1],
+] as const)
+  test(
+    `a ${distance} producer sends the writes of one turn on ${batches} of two connections`,
+    BOUNDED,
+    async (t) => {
+      const { proxy, send, occupy, finish } = await stageWith(t, roundTripMs);
+      await occupy(2);
+      await finish();
+      // A single send ends the merge that the held writes may have begun.
+      send({ body: 'alone' });
+      await finish();
+      for (const commands of proxy.connections) commands.length = 0;
+      for (let nth = 0; nth < 2 * gatheredMessages; nth += 1) send({ body: 'one of many' });
+      await finish();
+      assert.equal(proxy.connections.filter((commands) => commands.includes('XADD')).length, batches);
+    },
+  );
+
+test(
+  'after a slow round, writes join the batch in flight although a connection is free',
+  BOUNDED,
+  async (t) => {
+    const { producer, proxy, state, count, send, occupy, finish } = await stageWith(t, FAR_MS);
+    await occupy(1);
+    send({ body: 'opener' });
+    await eventually('a connection is free', () => count('connected') === 2);
+    await producer.send('orders', { body: 'quick' });
+    state.roundTripMs = 2 * FAR_MS;
+    await producer.send('orders', { body: 'slow' });
+    send({ body: 'merged' });
+    assert.equal(kindsOf(await finish()), 'acknowledged');
+    assert.equal(proxy.connections[1]?.filter((command) => command === 'XADD').length, 2);
+  },
+);
 
 test(
   'the next sends of the callers that a round has answered join the writes that waited for it',
