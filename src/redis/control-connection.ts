@@ -54,6 +54,10 @@ const stringsSchema = z.array(z.string());
 export type ControlConnection = {
   ask(command: Command): Promise<Step<Reply>>;
   askForStrings(command: Command): Promise<Step<readonly string[]>>;
+  /** The names of the server's ACL users. */
+  listUsers(): Promise<Step<readonly string[]>>;
+  /** The last answer of `listUsers` on this connection, or null. The users may have changed since. */
+  lastListedUsers(): readonly string[] | null;
   transact(commands: readonly Command[]): Promise<Step<readonly Reply[]>>;
   info(sections: readonly string[]): Promise<Step<InfoFields>>;
   /** The INFO fields from which a report is built. */
@@ -126,17 +130,25 @@ function sessionOn(connection: Connection, target: SessionTarget): ControlConnec
     return answer.ok ? taken(parseInfo(String(answer.value))) : answer;
   };
   const reportFields = (): Promise<Step<InfoFields>> => info(REPORT_SECTIONS);
+  const askForStrings = async (command: Command): Promise<Step<readonly string[]>> => {
+    const answer = await ask(command);
+    if (!answer.ok) return answer;
+    const parsed = stringsSchema.safeParse(answer.value);
+    return parsed.success
+      ? taken(parsed.data)
+      : stop('refused', 'answeredError', `${command[0]}: a list of texts was expected`);
+  };
+  let listedUsers: readonly string[] | null = null;
   return {
     ask,
     info,
-    askForStrings: async (command) => {
-      const answer = await ask(command);
-      if (!answer.ok) return answer;
-      const parsed = stringsSchema.safeParse(answer.value);
-      return parsed.success
-        ? taken(parsed.data)
-        : stop('refused', 'answeredError', `${command[0]}: a list of texts was expected`);
+    askForStrings,
+    listUsers: async () => {
+      const users = await askForStrings(['ACL', 'USERS']);
+      if (users.ok) listedUsers = users.value;
+      return users;
     },
+    lastListedUsers: () => listedUsers,
     transact: async (commands) => {
       if (!target.isCurrent()) return superseded(target);
       const answer = await connection.transaction(commands, timeoutMs);
@@ -264,7 +276,7 @@ async function renewAccounts(
   settings: SessionSettings,
   target: SessionTarget,
 ): Promise<Step<unknown>> {
-  const [users, report] = await Promise.all([session.askForStrings(['ACL', 'USERS']), session.report()]);
+  const [users, report] = await Promise.all([session.listUsers(), session.report()]);
   if (!users.ok) return users;
   if (!report.ok) return report;
   return session.transact([
@@ -334,7 +346,7 @@ async function markCommands(
 ): Promise<Step<readonly Command[]>> {
   const { tier } = target;
   if (tier === undefined) return taken([]);
-  const users = await keeper.askForStrings(['ACL', 'USERS']);
+  const users = await keeper.listUsers();
   if (!users.ok) return users;
   const marks = otherTierMarks(users.value, tier.id);
   const missing = ownMarks(settings.steeringSecret, tier).filter((name) => !users.value.includes(name));
@@ -405,7 +417,7 @@ async function takeOver(
     // Delete the writer too: if it has already listed the users, it would write the new one into the file.
     keeper.ask(['ACL', 'DELUSER', own.username, WRITER_USER]),
     keeper.ask(['ACL', 'SETUSER', own.username, ...controlRules(own.password)]),
-    keeper.askForStrings(['ACL', 'USERS']),
+    keeper.listUsers(),
   ]);
   for (const step of [...marked, dropped, created]) if (!step.ok) return step;
   if (!users.ok) return users;
@@ -501,7 +513,7 @@ export async function withWriter<Value>(
     const writer = await openAs(settings, target, own);
     if (!writer.ok) return writer;
     try {
-      const users = await writer.value.askForStrings(['ACL', 'USERS']);
+      const users = await writer.value.listUsers();
       if (!users.ok) return users;
       if (knowsNewerSession(users.value, target)) return superseded(target);
       return await work(writer.value, users.value);

@@ -33,6 +33,11 @@ export const REDIS_LIMITS = {
   /** How many times a new master is polled until it has a backlog, and the interval between polls. */
   backlogChecks: 200,
   backlogCheckIntervalMs: 2,
+  /**
+   * For how long the reads that follow a fence stand in for those of `promote` or `attach`. That covers two commits and a
+   * promotion between distant sites.
+   */
+  readAheadValidMs: 300,
   /** Size and time limits for reading an old master's unreplicated writes (its tail). */
   tailBytes: 64 * 1024 * 1024,
   tailReadTimeoutMs: 5_000,

@@ -117,7 +117,7 @@ async function openAccounts(
  * writable before anything is changed.
  */
 export async function proveWritable(context: ActionContext, owner: ControlConnection): Promise<Step<null>> {
-  const users = await owner.askForStrings(['ACL', 'USERS']);
+  const users = await owner.listUsers();
   if (!users.ok) return users;
   // A managed server may be a running master. A rewrite would remove the lines that make it boot read-only.
   if (users.value.includes(KEEPER_USER)) return taken(null);
@@ -183,7 +183,7 @@ async function adoptAsOwner(context: ActionContext): Promise<Step<null>> {
   const owner = await openOwner(context.settings, context.target);
   if (!owner.ok) return owner;
   try {
-    const users = await owner.value.askForStrings(['ACL', 'USERS']);
+    const users = await owner.value.listUsers();
     if (!users.ok) return users;
     const foreign = foreignUsers(users.value);
     if (foreign !== null) return foreign;

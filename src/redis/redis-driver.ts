@@ -26,6 +26,7 @@ import { inspect, readGrant } from './actions/inspect.ts';
 import { keepTail } from './actions/keep-tail.ts';
 import { maintenance } from './actions/maintenance.ts';
 import { promote } from './actions/promote.ts';
+import { type ReadAhead, readServer } from './actions/read-ahead.ts';
 import { chooseLogins, release } from './actions/release.ts';
 import { withPlacesFreed } from './actions/room.ts';
 import { take } from './actions/take.ts';
@@ -94,10 +95,18 @@ type HeldSession = {
   /** The target of the newest action. A connection outlives changes of the group's servers and of their IP addresses. */
   target: SessionTarget;
   stopIdling: () => void;
+  ahead: ReadAhead | null;
 };
 type Lane = { waiting: number; tail: Promise<unknown> };
 
-function perform(context: ActionContext, action: ControlAction, prober: Prober): Promise<ControlOutcome> {
+/** What this node knows of the server before the action begins. */
+type Known = { readonly prober: Prober; readonly ahead: ReadAhead | null };
+
+function perform(
+  context: ActionContext,
+  action: ControlAction,
+  { prober, ahead }: Known,
+): Promise<ControlOutcome> {
   switch (action.kind) {
     case 'identify':
       return identify(context, prober.lastConfigFile(context));
@@ -108,11 +117,11 @@ function perform(context: ActionContext, action: ControlAction, prober: Prober):
         withMarksSaved(trying, () => withUsersRestored(trying, (restoring) => revoke(restoring, action))),
       );
     case 'promote':
-      return withPlacesFreed(context, () => promote(context, action));
+      return withPlacesFreed(context, () => promote(context, action, ahead));
     case 'grant':
       return endingLeftoverHold(context, () => grant(context, action));
     case 'attach':
-      return attach(context, action);
+      return attach(context, action, ahead);
     case 'upkeep':
       return maintenance(context, action.task);
     case 'pauseWrites':
@@ -149,9 +158,9 @@ const isPreflight = (action: ControlAction): boolean =>
 async function performWithIdentity(
   context: ActionContext,
   action: ControlAction,
-  prober: Prober,
+  known: Known,
 ): Promise<ControlOutcome> {
-  const act = () => evenIfFull(context, (acting) => perform(acting, action, prober));
+  const act = () => evenIfFull(context, (acting) => perform(acting, action, known));
   if (isPreflight(action))
     return vetAddress(context, await act(), 'proveWritable' in action && action.proveWritable === true);
   if (action.kind === 'release') await unmarkData(context);
@@ -171,14 +180,14 @@ async function performWithIdentity(
 async function performAsVisitor(
   context: ActionContext,
   action: ControlAction,
-  prober: Prober,
+  known: Known,
 ): Promise<ControlOutcome> {
   const visit: { opening?: Promise<Step<ControlConnection>> } = {};
   const session = () => {
     visit.opening ??= openSession(context.settings, context.target);
     return visit.opening;
   };
-  const outcome = await performWithIdentity({ ...context, session }, action, prober);
+  const outcome = await performWithIdentity({ ...context, session }, action, known);
   const opened = await visit.opening;
   if (opened?.ok === true) opened.value.close();
   return outcome;
@@ -202,6 +211,19 @@ function createSessionHolder(timers: TimerPort) {
     close: () => [...held.keys()].forEach(drop),
     /** Pings the cached connection. One that does not answer closes itself, so the next action does not wait for it. */
     test: (address: string): void => void held.get(address)?.session.ask(['PING']),
+    readAhead: (address: string, nowMs: number): void => {
+      const entry = held.get(address);
+      if (entry === undefined) return;
+      entry.ahead = { session: entry.session, sentMs: nowMs, reads: readServer(entry.session) };
+    },
+    /** Every action calls this, because any of them may outdate the reads. */
+    takeReadAhead: (address: string, nowMs: number): ReadAhead | null => {
+      const entry = held.get(address);
+      if (entry?.ahead == null) return null;
+      const { ahead } = entry;
+      entry.ahead = null;
+      return nowMs - ahead.sentMs <= REDIS_LIMITS.readAheadValidMs ? ahead : null;
+    },
     take: async (settings: DriverSettings, target: SessionTarget) => {
       const key = target.address;
       const entry = held.get(key);
@@ -226,7 +248,7 @@ function createSessionHolder(timers: TimerPort) {
         ...opened.value,
         report: async () => reportFor(added.target, await session.reportFields()),
       };
-      const added: HeldSession = { session, target, identity, stopIdling: startIdling(key) };
+      const added: HeldSession = { session, target, identity, stopIdling: startIdling(key), ahead: null };
       held.set(key, added);
       return { ok: true, value: session } as const;
     },
@@ -337,13 +359,8 @@ export function createRedisDriver(options: RedisDriverOptions, ports: RedisDrive
       isCurrent: () => !closed && request.term >= newestTerm,
     };
     if (!target.isCurrent()) {
-      return failed(
-        stop(
-          'superseded',
-          'superseded',
-          `term ${newestTerm} has superseded this action's term ${request.term}`,
-        ),
-      );
+      const detail = `term ${newestTerm} has superseded this action's term ${request.term}`;
+      return failed(stop('superseded', 'superseded', detail));
     }
     const replica: ReplicaId = request.target.replica;
     const ofGroup = settingsFor(settings, request.target);
@@ -352,9 +369,12 @@ export function createRedisDriver(options: RedisDriverOptions, ports: RedisDrive
     const { group } = request.target;
     const { action } = request;
     const context = { settings: ofGroup, target, group, replica, timers, session, ...streams };
-    const outcome = await (target.isVisit ? performAsVisitor : performWithIdentity)(context, action, prober);
-    const tookMs = clock.now().monotonicMs - startedMs;
-    logOutcome(ports.logger, request, outcome, tookMs);
+    const known = { prober, ahead: sessions.takeReadAhead(target.address, startedMs) };
+    const outcome = await (target.isVisit ? performAsVisitor : performWithIdentity)(context, action, known);
+    const endedMs = clock.now().monotonicMs;
+    logOutcome(ports.logger, request, outcome, endedMs - startedMs);
+    if (outcome.kind === 'done' && action.kind === 'revoke' && !action.prepare)
+      sessions.readAhead(target.address, endedMs);
     if (outcome.kind === 'done' && action.kind !== 'upkeep')
       prober.changed(request.target, action.kind === 'attach');
     return outcome;

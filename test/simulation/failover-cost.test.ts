@@ -38,8 +38,8 @@ const roundTrips = (work: readonly Work[], from: string, to: string): number =>
 
 /** A new leader also logs in at each slave (7 commands), and does the dry runs of the needed commands (12). */
 for (const { leaderSite, commands } of [
-  { leaderSite: 'idc-b', commands: 28 },
-  { leaderSite: 'idc-a', commands: 47 },
+  { leaderSite: 'idc-b', commands: 29 },
+  { leaderSite: 'idc-a', commands: 48 },
 ]) {
   test(`the work for each group when idc-a is lost, with the leader in ${leaderSite}`, async () => {
     const traced = await TracedTier.start({
@@ -104,11 +104,11 @@ test('the round trips when a master is killed, and its slaves are far from the l
     {
       confirm: 2,
       commitFence: 1,
-      fence: 2,
+      fence: 1,
       commitPromote: 1,
-      checkCandidate: 1,
+      checkCandidate: 0,
       promoteAndCommit: 2,
-      checkSlave: 1,
+      checkSlave: 0,
     },
   );
 });
@@ -126,6 +126,6 @@ test('the work of a planned move into the other IDC', async () => {
   const all = await traced.workAfter(() => traced.life.world.leader()?.request(request, () => undefined));
   const work = all.filter(({ node }) => node === 'pollux-a');
   assert.deepEqual(perGroup(work, 'connection', 1), {});
-  assert.equal(controlCommandsIn(work), 77);
-  assert.equal(roundTrips(work, 'CLIENT PAUSE', 'group.activate'), 7);
+  assert.equal(controlCommandsIn(work), 86);
+  assert.equal(roundTrips(work, 'CLIENT PAUSE', 'group.activate'), 5);
 });

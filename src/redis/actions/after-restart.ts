@@ -39,7 +39,7 @@ type Boot = { readonly hasSavedUsers: boolean; readonly wasUnfenced: boolean };
 
 async function readBoot({ settings }: ActionContext, session: ControlConnection): Promise<Boot | null> {
   const [users, found] = await Promise.all([
-    session.askForStrings(['ACL', 'USERS']),
+    session.listUsers(),
     readSettings(session, ['replicaof', 'masteruser']),
   ]);
   if (!users.ok || !found.ok) return null;

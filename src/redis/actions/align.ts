@@ -157,31 +157,36 @@ export async function align(
  */
 const OVER_LIMIT = { factor: 1.25, slackBytes: 1024 * 1024 } as const;
 
+/** A server's own memory limit and eviction policy, and the size of its data. */
+export type MemoryUse = { readonly limits: SettingValues; readonly dataBytes: number };
+
+export async function readMemoryUse(session: ControlConnection): Promise<Step<MemoryUse>> {
+  const [limits, fields] = await Promise.all([
+    readValues(session, ['maxmemory', 'maxmemory-policy']),
+    session.info(['memory']),
+  ]);
+  if (!limits.ok) return limits;
+  return fields.ok ? taken({ limits: limits.value, dataBytes: dataBytesOf(fields.value) }) : fields;
+}
+
 /**
  * The settings that a candidate needs before it is promoted, because a master starts evicting at once. Its
  * memory limit must not be below the old master's. That limit may have been raised since the last check, so
  * the amount of data in memory serves as a second lower bound.
  */
-export async function settingsForPromotion(
-  session: ControlConnection,
+export function settingsForPromotion(
+  { limits, dataBytes }: MemoryUse,
   inheritance: Inheritance | undefined,
-): Promise<Step<SettingValues>> {
-  if (inheritance === undefined) return taken({});
-  const [found, fields] = await Promise.all([
-    readValues(session, ['maxmemory', 'maxmemory-policy']),
-    session.info(['memory']),
-  ]);
-  if (!found.ok) return found;
-  if (!fields.ok) return fields;
+): SettingValues {
+  if (inheritance === undefined) return {};
   const { missed, memoryLimit } = inheritance;
-  const own = memoryLimitIn({ ...found.value, ...missed });
+  const own = memoryLimitIn({ ...limits, ...missed });
   const needed = { ...missed, ...memoryShortfall(memoryLimit ?? own, own) };
   const limit = memoryLimitIn({ ...own, ...needed });
-  const dataBytes = dataBytesOf(fields.value);
   const isOver = dataBytes > limitBytes(limit) * OVER_LIMIT.factor + OVER_LIMIT.slackBytes;
-  if (!isOver || evictionReach(limit) === 0) return taken(needed);
-  return taken({
+  if (!isOver || evictionReach(limit) === 0) return needed;
+  return {
     ...needed,
     maxmemory: String(Math.ceil(dataBytes * OVER_LIMIT.factor) + OVER_LIMIT.slackBytes),
-  });
+  };
 }

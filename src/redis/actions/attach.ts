@@ -6,7 +6,7 @@
 import type { ControlAction, ControlOutcome, TimeFence } from '../../core/promotion/control.ts';
 import { type ControlConnection, upstreamLogin } from '../control-connection.ts';
 import { PING_PERIOD, setCommand, timeFenceSettings } from '../managed-settings.ts';
-import { done, failed, stop } from '../outcome.ts';
+import { done, failed, stop, taken } from '../outcome.ts';
 import { upstreamEndpoint } from '../upstream-addresses.ts';
 import { renewUsersIfBehind } from '../users/renewal.ts';
 import {
@@ -14,23 +14,33 @@ import {
   expectIncarnation,
   grantChange,
   killUnknownClients,
+  ofIncarnation,
   transactAndReport,
   verifyGrants,
 } from './context.ts';
+import { type ReadAhead, readsAhead } from './read-ahead.ts';
 
 type Attach = Extract<ControlAction, { kind: 'attach' }>;
 
-export async function attach(context: ActionContext, action: Attach): Promise<ControlOutcome> {
+export async function attach(
+  context: ActionContext,
+  action: Attach,
+  ahead: ReadAhead | null,
+): Promise<ControlOutcome> {
   const master = upstreamEndpoint(context.target, action.masterAddress);
   if (master === null)
     return failed(stop('refused', 'badAddress', `${action.masterAddress} is not host:port`));
   const opened = await context.session();
   if (!opened.ok) return failed(opened);
   const session = opened.value;
-  const before = await expectIncarnation(session, action.expectedIncarnation);
+  const reads = await readsAhead(ahead, session);
+  const before = ofIncarnation(
+    reads === null ? await session.report() : taken(reads.report),
+    action.expectedIncarnation,
+  );
   if (!before.ok) return failed(before);
   // A master may hold the only copy of acknowledged writes. So it must be fenced, and its offset read, before it
-  // follows another server.
+  // follows another server. One that was promoted by hand after a read ahead holds none: its fence refuses writes.
   if (before.value.role === 'master')
     return failed(stop('mismatch', 'isMaster', 'it is a master and not revoked'));
   const renewed = await renewUsersIfBehind(context, session, action.expectedIncarnation);
@@ -52,7 +62,7 @@ export async function grant(context: ActionContext, action: Grant): Promise<Cont
   // Writers may be waiting for this grant, so it takes two round trips.
   const [expected, users, unknownPeers] = await Promise.all([
     expectIncarnation(session, action.expectedIncarnation),
-    session.askForStrings(['ACL', 'USERS']),
+    session.listUsers(),
     killUnknownClients(session, action.members),
   ]);
   if (!expected.ok) return failed(expected);

@@ -15,7 +15,7 @@ import {
   replicationRules,
   replicationUser,
 } from '../access-rules.ts';
-import { killCommand, listClients } from '../client-list.ts';
+import { type ClientEntry, killCommand, listClients } from '../client-list.ts';
 import type { Command } from '../connections.ts';
 import type { ControlConnection, SessionSettings, SessionTarget } from '../control-connection.ts';
 import { type Step, stop, taken } from '../outcome.ts';
@@ -54,15 +54,16 @@ export const pause = (timers: TimerPort, delayMs: number): Promise<void> =>
     timers.after(delayMs, resolve);
   });
 
-/** The server's report, provided that its run id is still the one that the leader expects. */
-export async function expectIncarnation(
-  session: ControlConnection,
-  expected: Incarnation,
-): Promise<Step<ServerReport>> {
-  const report = await session.report();
+/** The given report, provided that its run id is still the one that the leader expects. */
+export function ofIncarnation(report: Step<ServerReport>, expected: Incarnation): Step<ServerReport> {
   if (!report.ok || report.value.incarnation === expected) return report;
   return stop('mismatch', 'otherIncarnation', `run id is ${report.value.incarnation}, expected ${expected}`);
 }
+
+export const expectIncarnation = async (
+  session: ControlConnection,
+  expected: Incarnation,
+): Promise<Step<ServerReport>> => ofIncarnation(await session.report(), expected);
 
 /**
  * Runs a transaction and reads the server afterwards. Both are sent together, which saves a round trip. Commands of
@@ -121,7 +122,7 @@ export async function verifyGrants(
   members: readonly ReplicaId[],
   producer: ProducerGrant | null,
 ): Promise<Step<null>> {
-  const users = await session.askForStrings(['ACL', 'USERS']);
+  const users = await session.listUsers();
   if (!users.ok) return users;
   const wanted = members.map(replicationUser);
   if (producer !== null) wanted.push(producerUser(producer.syncSetVersion));
@@ -137,14 +138,19 @@ export async function verifyGrants(
  * it logged in as one of `members`, or as a declared reader (an outside replica or a backup). To disconnect a reader,
  * pollux deletes its user instead.
  */
+export function killingUnknown(
+  replicas: readonly ClientEntry[],
+  members: readonly ReplicaId[],
+): readonly Command[] {
+  const inbound = members.map(replicationUser);
+  return replicas.filter(({ user }) => !inbound.includes(user) && !isReaderUser(user)).map(killCommand);
+}
+
+/** Lists the server's replicas, and returns the commands of {@link killingUnknown} for them. */
 export async function killUnknownClients(
   session: ControlConnection,
   members: readonly ReplicaId[],
 ): Promise<Step<readonly Command[]>> {
   const replicas = await listClients(session, 'replica');
-  if (!replicas.ok) return replicas;
-  const inbound = members.map(replicationUser);
-  return taken(
-    replicas.value.filter(({ user }) => !inbound.includes(user) && !isReaderUser(user)).map(killCommand),
-  );
+  return replicas.ok ? taken(killingUnknown(replicas.value, members)) : replicas;
 }

@@ -1,7 +1,7 @@
 /**
  * Fences (revokes) a server: afterwards it acknowledges nothing and helps no other server to acknowledge. One
- * transaction does it, so the fence is never half applied. The report is read afterwards, because an earlier offset
- * may still grow.
+ * transaction does all of it, and a fence that has missed a user does not count. The report is read afterwards, because
+ * an earlier offset may still grow.
  */
 
 import type { ServerReport } from '../../core/detection/evidence.ts';
@@ -68,25 +68,48 @@ async function sessionFor(context: ActionContext, prepare: boolean): Promise<Ste
   return adopted.ok ? await context.session() : adopted;
 }
 
+/** Fences a server that is being adopted. The same transaction restricts `default`. */
+async function fenceAndRestrict(
+  session: ControlConnection,
+  context: ActionContext,
+  { killClients }: Revoke,
+): Promise<Step<ServerReport>> {
+  const users = await session.listUsers();
+  if (!users.ok) return users;
+  const kept = await keptCommands(session);
+  if (!kept.ok) return kept;
+  const administrator = await creatingAdministrator(context, session);
+  if (!administrator.ok) return administrator;
+  return transactAndReport(session, [
+    ...administrator.value,
+    ...fenceCommands(context.settings, { users: users.value, killClients, restrictDefaultTo: kept.value }),
+  ]);
+}
+
+/**
+ * The transaction names users, but waiting for their list would cost a round trip. So it is built from the connection's
+ * last list, and a new list is requested just ahead of it. The fence counts only if the new list has no further user.
+ * Otherwise it is repeated with the new list, as it is if Redis refuses to kill the clients of a user that is gone.
+ */
 async function fence(
   session: ControlConnection,
   context: ActionContext,
   action: Revoke,
 ): Promise<Step<ServerReport>> {
-  const users = await session.askForStrings(['ACL', 'USERS']);
+  if (action.prepare) return fenceAndRestrict(session, context, action);
+  const { killClients } = action;
+  const fenceWith = (users: readonly string[]): Promise<Step<ServerReport>> =>
+    transactAndReport(
+      session,
+      fenceCommands(context.settings, { users, killClients, restrictDefaultTo: null }),
+    );
+  const expected = session.lastListedUsers() ?? [];
+  const [users, fenced] = await Promise.all([session.listUsers(), fenceWith(expected)]);
   if (!users.ok) return users;
-  const kept = action.prepare ? await keptCommands(session) : null;
-  if (kept !== null && !kept.ok) return kept;
-  const administrator = action.prepare ? await creatingAdministrator(context, session) : taken([]);
-  if (!administrator.ok) return administrator;
-  return transactAndReport(session, [
-    ...administrator.value,
-    ...fenceCommands(context.settings, {
-      users: users.value,
-      killClients: action.killClients,
-      restrictDefaultTo: kept === null ? null : kept.value,
-    }),
-  ]);
+  if (!fenced.ok && fenced.reason !== 'refused') return fenced;
+  const isAffected = (name: string): boolean => endsWithFence(name) || (killClients && !isPolluxUser(name));
+  const isComplete = users.value.filter(isAffected).every((name) => expected.includes(name));
+  return fenced.ok && isComplete ? fenced : fenceWith(users.value);
 }
 
 export async function revoke(context: ActionContext, action: Revoke): Promise<ControlOutcome> {

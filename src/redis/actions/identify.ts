@@ -94,7 +94,7 @@ async function readIdentity(
   );
   const [fields, users, fence, mark] = await Promise.all([
     session.info([...REPORT_SECTIONS, 'commandstats']),
-    session.askForStrings(['ACL', 'USERS']),
+    session.listUsers(),
     session.askForStrings(['CONFIG', 'GET', 'min-replicas-to-write']),
     readDataMark(session),
   ]);

@@ -176,7 +176,7 @@ async function lookCloser(
   const problems = [...known.problems];
   const [preparation, users, settings, reading, audience, watched] = await Promise.all([
     readPreparation(session, context),
-    session.askForStrings(['ACL', 'USERS']),
+    session.listUsers(),
     readSettings(session, ['save', 'appendonly', 'aclfile']),
     readProfile(context, session),
     readAudience(session),
@@ -289,7 +289,7 @@ export async function inspect(
 export async function readGrant(context: ActionContext): Promise<ControlOutcome> {
   const session = await context.session();
   if (!session.ok) return failed(session);
-  const users = await session.value.askForStrings(['ACL', 'USERS']);
+  const users = await session.value.listUsers();
   if (!users.ok) return failed(users);
   const free = await checkTakeover(session.value, context.settings, context.target, users.value);
   if (!free.ok) return failed(free);

@@ -33,7 +33,7 @@ async function disarm(
   context: ActionContext,
   username: string,
 ): Promise<Step<unknown>> {
-  const users = await session.askForStrings(['ACL', 'USERS']);
+  const users = await session.listUsers();
   if (!users.ok) return users;
   const grants = users.value.filter(isGrant);
   const applications = users.value.filter((name) => !isPolluxUser(name));

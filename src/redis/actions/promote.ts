@@ -19,12 +19,13 @@ import { setEach, settingsForPromotion } from './align.ts';
 import {
   type ActionContext,
   blackholeAddress,
-  expectIncarnation,
   grantChange,
-  killUnknownClients,
+  killingUnknown,
+  ofIncarnation,
   pause,
   verifyGrants,
 } from './context.ts';
+import { type ReadAhead, readServer, readsAhead, type ServerReads } from './read-ahead.ts';
 import { openWithRoom } from './room.ts';
 
 /**
@@ -95,10 +96,13 @@ async function startBacklog(session: ControlConnection, context: ActionContext):
 type Promote = Extract<ControlAction, { kind: 'promote' }>;
 
 /**
- * Fails unless the candidate is still as the leader last read it: fenced, not loading, and at the expected offset
- * or beyond.
+ * Fails unless the candidate is still as the leader last read it: the same process, fenced, not loading, and at the
+ * expected offset or beyond.
  */
-function expectCandidate(report: ServerReport, action: Promote, blackhole: string): Step<null> {
+function expectCandidate(read: Step<ServerReport>, action: Promote, { settings }: ActionContext): Step<null> {
+  const same = ofIncarnation(read, action.expectedIncarnation);
+  if (!same.ok) return same;
+  const report = same.value;
   if (report.loading) return stop('mismatch', 'loading', 'the server is loading its data set');
   if (report.offset < action.minimumOffset) {
     return stop(
@@ -107,7 +111,7 @@ function expectCandidate(report: ServerReport, action: Promote, blackhole: strin
       `offset is ${report.offset}, at least ${action.minimumOffset} was expected`,
     );
   }
-  if (report.follows !== null && report.follows.address !== blackhole) {
+  if (report.follows !== null && report.follows.address !== blackholeAddress(settings.blackhole)) {
     return stop('mismatch', 'notFenced', `it follows ${report.follows.address} and is not fenced`);
   }
   return taken(null);
@@ -125,9 +129,10 @@ function expectMaster(before: ServerReport, after: ServerReport, action: Promote
 function promotionCommands(
   context: ActionContext,
   action: Promote,
-  users: readonly string[],
-  unknownPeers: readonly Command[],
+  { users, replicas }: ServerReads,
 ): readonly Command[] {
+  // A replica that already follows a candidate would acknowledge the first writes of the new epoch.
+  const unknownPeers = killingUnknown(replicas, action.members);
   const { removals, additions } = grantChange(context, users, action.members, action.producer);
   return [
     ...removals,
@@ -140,43 +145,25 @@ function promotionCommands(
   ];
 }
 
-/** The reads before the promotion. They fail unless the process is still the one that was revoked. */
-async function look(session: ControlConnection, action: Promote): Promise<Step<Looked>> {
-  const [before, users, unknownPeers] = await Promise.all([
-    expectIncarnation(session, action.expectedIncarnation),
-    session.askForStrings(['ACL', 'USERS']),
-    // A replica that already follows a candidate would acknowledge the first writes of the new epoch.
-    killUnknownClients(session, action.members),
-  ]);
-  if (!before.ok) return before;
-  if (!users.ok) return users;
-  return unknownPeers.ok
-    ? taken({ before: before.value, users: users.value, unknownPeers: unknownPeers.value })
-    : unknownPeers;
-}
-
-type Looked = {
-  readonly before: ServerReport;
-  readonly users: readonly string[];
-  readonly unknownPeers: readonly Command[];
-};
-
 /**
  * Runs the promotion's transaction and verifies the result. The verifying reads are pipelined with the transaction,
  * because clients are waiting for a master. Only a server without a backlog is read again, after its backlog was
- * started.
+ * started. `reads` may be as old as a commit, so the candidate is also checked once more, just ahead of the transaction.
  */
 async function makeMaster(
   session: ControlConnection,
   context: ActionContext,
   action: Promote,
-  { users, unknownPeers }: Looked,
+  reads: ServerReads,
 ): Promise<Step<ServerReport>> {
-  const [promoted, granted, fields] = await Promise.all([
-    session.transact(promotionCommands(context, action, users, unknownPeers)),
+  const [justBefore, promoted, granted, fields] = await Promise.all([
+    session.report(),
+    session.transact(promotionCommands(context, action, reads)),
     verifyGrants(session, action.members, action.producer),
     session.reportFields(),
   ]);
+  const wasFit = expectCandidate(justBefore, action, context);
+  if (!wasFit.ok) return wasFit;
   if (!promoted.ok) return promoted;
   if (!fields.ok) return fields;
   if (hasBacklog(fields.value)) return granted.ok ? reportFrom(fields.value) : granted;
@@ -186,29 +173,31 @@ async function makeMaster(
   return grantedStill.ok ? session.report() : grantedStill;
 }
 
-export async function promote(context: ActionContext, action: Promote): Promise<ControlOutcome> {
+export async function promote(
+  context: ActionContext,
+  action: Promote,
+  ahead: ReadAhead | null,
+): Promise<ControlOutcome> {
   const opened = await context.session();
   if (!opened.ok) return failed(opened);
   const session = opened.value;
-  const [looked, inherited] = await Promise.all([
-    look(session, action),
-    settingsForPromotion(session, action.inheritance),
-  ]);
-  if (!looked.ok) return failed(looked);
-  if (!inherited.ok) return failed(inherited);
-  const { before } = looked.value;
-  const fit = expectCandidate(before, action, blackholeAddress(context.settings.blackhole));
+  const early = await readsAhead(ahead, session);
+  const reads = early === null ? await readServer(session) : taken(early);
+  if (!reads.ok) return failed(reads);
+  const before = reads.value.report;
+  const fit = expectCandidate(taken(before), action, context);
   if (!fit.ok) return failed(fit);
   const renewed = await renewUsersIfBehind(context, session, before.incarnation);
   if (!renewed.ok) return failed(renewed);
+  const inherited = settingsForPromotion(reads.value.memory, action.inheritance);
   // Commands on one connection run in order, so the settings apply before the promotion without a round trip.
   const [, after] = await Promise.all([
-    setEach(session, inherited.value),
-    makeMaster(session, context, action, looked.value),
+    setEach(session, inherited),
+    makeMaster(session, context, action, reads.value),
   ]);
   if (!after.ok) return failed(after);
   const verified = expectMaster(before, after.value, action);
   if (!verified.ok) return failed(verified);
-  if (Object.keys(inherited.value).length === 0) return done(after.value);
-  return { kind: 'done', report: after.value, inherited: inherited.value };
+  if (Object.keys(inherited).length === 0) return done(after.value);
+  return { kind: 'done', report: after.value, inherited };
 }

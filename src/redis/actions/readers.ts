@@ -91,7 +91,7 @@ export async function admitReaders(
   session: ControlConnection,
   readers: readonly Reader[],
 ): Promise<ControlOutcome> {
-  const [report, users] = await Promise.all([session.report(), session.askForStrings(['ACL', 'USERS'])]);
+  const [report, users] = await Promise.all([session.report(), session.listUsers()]);
   if (!report.ok) return failed(report);
   if (!users.ok) return failed(users);
   const accounts = readers

@@ -272,10 +272,7 @@ async function withoutKeeper({ settings, target }: ActionContext): Promise<Contr
     return opened.reason === 'refused'
       ? { kind: 'done', report: null, notes: [NOTES.noKeeper] }
       : failed(opened);
-  const [users, report] = await Promise.all([
-    opened.value.askForStrings(['ACL', 'USERS']),
-    opened.value.report(),
-  ]);
+  const [users, report] = await Promise.all([opened.value.listUsers(), opened.value.report()]);
   opened.value.close();
   if (users.ok && users.value.includes(KEEPER_USER))
     return failed(stop('refused', 'otherSecret', 'the server is managed with another steering secret'));

@@ -53,7 +53,7 @@ async function closeRoom(session: ControlConnection, room: Room): Promise<Step<n
 
 /** Restores a `maxclients` that an interrupted action has left raised. */
 export async function closeRoomLeftOpen(session: ControlConnection): Promise<Step<unknown>> {
-  const users = await session.askForStrings(['ACL', 'USERS']);
+  const users = await session.listUsers();
   if (!users.ok) return users;
   const [, limit, raised] = users.value.flatMap((name) => MARK.exec(name) ?? []);
   return limit === undefined ? users : closeRoom(session, { limit: Number(limit), raised: Number(raised) });

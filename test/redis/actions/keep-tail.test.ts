@@ -121,6 +121,8 @@ test('a server that does not say where its backlog begins is refused, and not be
   const session: ControlConnection = {
     ask: async () => taken('OK'),
     askForStrings: async () => taken([]),
+    listUsers: async () => taken([]),
+    lastListedUsers: () => null,
     transact: async () => taken([]),
     info: async () => taken(new Map(info)),
     reportFields: async () => taken(new Map(info)),

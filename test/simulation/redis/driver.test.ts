@@ -1,12 +1,13 @@
 /** The production driver against model servers. It does the same to them as to real ones. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { describe, test } from 'node:test';
 import { inspect } from 'node:util';
 import type { Observation, ServerReport } from '../../../src/core/detection/evidence.ts';
 import type { DriverPort } from '../../../src/core/node/ports.ts';
 import { must } from '../../../src/core/primitives/assert.ts';
 import { epoch, parseGroupKey, replicaId, siteName, term } from '../../../src/core/primitives/identifiers.ts';
 import type { ControlAction, ControlOutcome } from '../../../src/core/promotion/control.ts';
+import { REDIS_LIMITS } from '../../../src/redis/limits.ts';
 import { createRedisDriver } from '../../../src/redis/redis-driver.ts';
 import { SILENT_JOURNAL } from './journal.ts';
 import { ModelClient, modelConnections } from './model-connections.ts';
@@ -388,4 +389,79 @@ test('probes tell a silent, a refused, a full and an answering server apart', as
   assert.equal((await kinds(1_000)).at(-1), 'answered');
   ground.of('m').process?.settings.set('maxclients', '0');
   assert.equal((await ground.observe(driver, 'm')).outcome.kind, 'answeredError');
+});
+
+describe('what a control connection has read before an action', () => {
+  const REVOKE = { kind: 'revoke', killClients: false, prepare: false } as const;
+
+  async function adopted() {
+    const ground = new Ground(['user operator on nopass ~* &* +@all']);
+    const driver = ground.driver();
+    await ground.adopt(driver);
+    const byHand = async (id: string, command: readonly string[]): Promise<unknown> =>
+      (await ground.send(id, [['AUTH', 'operator', 'any'], command])).at(-1);
+    return { ground, driver, byHand };
+  }
+
+  const promotionOf = ({ incarnation, offset }: ServerReport): ControlAction => ({
+    kind: 'promote',
+    epoch: epoch(2),
+    expectedIncarnation: incarnation,
+    minimumOffset: offset,
+    members: [B],
+    producer: { syncSetVersion: 2, timeFence: null },
+  });
+
+  const codeOf = (outcome: ControlOutcome): string | undefined =>
+    outcome.kind === 'failed' ? outcome.detail.split(':')[0] : outcome.kind;
+
+  test('a fence deletes a replication user that the last list lacks', async () => {
+    const { ground, driver, byHand } = await adopted();
+    assert.equal(await byHand('a', ['ACL', 'SETUSER', 'repl-late', 'on', 'nopass', '+@all']), 'OK');
+    await ground.done(driver, 'a', REVOKE);
+    assert.doesNotMatch(String(await byHand('a', ['ACL', 'USERS'])), /repl-/);
+  });
+
+  test('a fence succeeds although a user of the last list is gone', async () => {
+    const { ground, driver, byHand } = await adopted();
+    await byHand('a', ['ACL', 'SETUSER', 'shop', 'on', 'nopass']);
+    await ground.done(driver, 'a', REVOKE);
+    await byHand('a', ['ACL', 'DELUSER', 'shop']);
+    await ground.done(driver, 'a', { ...REVOKE, killClients: true });
+  });
+
+  test('a promotion fails if the candidate was attached by hand after the read ahead', async () => {
+    const { ground, driver, byHand } = await adopted();
+    const fenced = await ground.done(driver, 'a', REVOKE);
+    await ground.run(10);
+    await byHand('a', ['REPLICAOF', '127.0.0.1', '7101']);
+    assert.equal(codeOf(await ground.control(driver, 'a', promotionOf(fenced))), 'notFenced');
+  });
+
+  test('a master is not attached on the strength of a read from before its promotion', async () => {
+    const { ground, driver, byHand } = await adopted();
+    const attach = ({ incarnation }: ServerReport): ControlAction => ({
+      kind: 'attach',
+      expectedIncarnation: incarnation,
+      masterAddress: ground.of('m').address,
+    });
+    const promoted = await ground.done(driver, 'a', promotionOf(await ground.done(driver, 'a', REVOKE)));
+    assert.equal(codeOf(await ground.control(driver, 'a', attach(promoted))), 'isMaster');
+
+    const fenced = await ground.done(driver, 'b', REVOKE);
+    await ground.run(REDIS_LIMITS.readAheadValidMs + 1);
+    await byHand('b', ['REPLICAOF', 'NO', 'ONE']);
+    assert.equal(codeOf(await ground.control(driver, 'b', attach(fenced))), 'isMaster');
+  });
+
+  test('a read ahead says nothing about the next process at that address', async () => {
+    const { ground, driver } = await adopted();
+    const fenced = await ground.done(driver, 'a', REVOKE);
+    await ground.run(10);
+    ground.of('a').kill();
+    ground.of('a').start();
+    await ground.run(50);
+    assert.equal(codeOf(await ground.control(driver, 'a', promotionOf(fenced))), 'otherIncarnation');
+    assert.match(String(await ground.send('a', [['INFO', 'replication']])), /role:slave/);
+  });
 });
