@@ -104,7 +104,9 @@ export class RouteNews {
     // If this listener has seen no change of a group, the group may have changed before the listener started. So assume
     // that it changed with the last change of any route.
     const revision = this.#nodeApi.routesRevision();
-    const isNews = [...groups].some((group) => (this.#changedAt.get(group) ?? revision) > after);
+    const hasChanged = [...groups].some((group) => (this.#changedAt.get(group) ?? revision) > after);
+    // A checkpoint changes its group every second, but no route. A client can do nothing with such an answer.
+    const isNews = hasChanged && revision > after;
     if ((isNews && this.#canBeWritten(groups)) || groups.size === 0 || this.#waiting.size >= this.#limit)
       return Promise.resolve();
     return new Promise((resolve) => {

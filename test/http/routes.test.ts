@@ -333,9 +333,16 @@ describe('route news', () => {
       const revision = node.routesRevision();
       assert.ok(revision > 0);
       assert.equal(await isAnswered(news.ofTopic(TOPIC, { after: revision - 1, holdMs: LONG_MS })), true);
-      publish('orders-a', revision + 5);
-      assert.equal(await isAnswered(news.ofTopic(TOPIC, { after: revision + 4, holdMs: LONG_MS })), true);
-      assert.equal(await isAnswered(news.ofTopic(TOPIC, { after: revision + 5, holdMs: LONG_MS })), false);
+      publish('orders-a', revision);
+      assert.equal(await isAnswered(news.ofTopic(TOPIC, { after: revision - 1, holdMs: LONG_MS })), true);
+      assert.equal(await isAnswered(news.ofTopic(TOPIC, { after: revision, holdMs: LONG_MS })), false);
+    });
+
+    it('holds an answer although a group has changed in a way that no route shows', async () => {
+      const { node, news, publish } = newsOf();
+      const after = node.routesRevision();
+      publish('orders-a', after + 5);
+      assert.equal(await isAnswered(news.ofTopic(TOPIC, { after, holdMs: LONG_MS })), false);
     });
 
     it('holds on while no group of the topic can be written to, whatever changes on the way', async () => {
