@@ -6,6 +6,9 @@ import type { RouteAnswer } from '../contract/routes.ts';
 import { backoffMs, pause, SDK_LIMITS } from './limits.ts';
 import type { RouteClient } from './route-client.ts';
 
+/** A pause between two attempts is at most this share of the time since the topic's last news. */
+const PAUSE_AFTER_NEWS_SHARE = 0.125;
+
 /** Writes to one topic that began in the same turn of the event loop. They share a timer. */
 type Watch = { writes: number; readonly settled: () => void };
 
@@ -19,6 +22,8 @@ export class RouteNews {
   readonly #overdue = new Map<string, number>();
   /** The number of retries in backoff, by topic. */
   readonly #pausing = new Map<string, number>();
+  /** When each topic last had news, the oldest first. */
+  readonly #heardMs = new Map<string, number>();
   readonly #told = new WeakSet<RouteAnswer>();
   readonly #followed = new Set<string>();
 
@@ -58,8 +63,13 @@ export class RouteNews {
     return watch;
   }
 
-  /** Pauses before another attempt. A new route of the topic ends the pause early. */
+  /**
+   * Pauses before another attempt. A new route of the topic ends the pause early, and shortens the pauses after it: the
+   * caller's backoff grew while the old master was lost, and a new master refuses writes only until its slaves attach.
+   */
   async pause(topic: string, durationMs: number): Promise<void> {
+    const sinceNewsMs = performance.now() - (this.#heardMs.get(topic) ?? Number.NEGATIVE_INFINITY);
+    const longestMs = Math.max(SDK_LIMITS.backoffFirstMs, sinceNewsMs * PAUSE_AFTER_NEWS_SHARE);
     const heard = new AbortController();
     add(this.#pausing, topic, 1);
     void this.#ask(topic).then((route) => {
@@ -67,7 +77,7 @@ export class RouteNews {
       this.#tell(route);
       heard.abort();
     });
-    await pause(durationMs, AbortSignal.any([this.#closing, heard.signal]));
+    await pause(Math.min(durationMs, longestMs), AbortSignal.any([this.#closing, heard.signal]));
     add(this.#pausing, topic, -1);
   }
 
@@ -80,6 +90,10 @@ export class RouteNews {
   #tell(route: RouteAnswer): void {
     if (this.#told.has(route)) return;
     this.#told.add(route);
+    this.#heardMs.delete(route.topic);
+    this.#heardMs.set(route.topic, performance.now());
+    const [oldest] = this.#heardMs.keys();
+    if (this.#heardMs.size > SDK_LIMITS.topicsPerClient && oldest !== undefined) this.#heardMs.delete(oldest);
     this.#onNews(route);
   }
 

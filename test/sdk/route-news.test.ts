@@ -94,6 +94,17 @@ test('many that wait for the same news hear of it once', async () => {
   assert.equal(heard.length, 1);
 });
 
+test('after news, a backoff that grew before it does not keep a retry from the new master', async () => {
+  const node = await nodeWith(OLD, NEW);
+  const news = await newsFrom(node);
+  await news.pause('orders', 30_000);
+  node.answerWith(() => ({ kind: 'silence' }));
+  const startedMs = performance.now();
+  await news.pause('orders', 30_000);
+  assert.ok(performance.now() - startedMs < 20_000, 'the pause was cut short without further news');
+  assert.equal(heard.length, 1);
+});
+
 test('nobody is asked for news while writes are quick; once one is overdue, until it settles', async () => {
   const node = await nodeWith(OLD, NEW);
   const news = await newsFrom(node);
