@@ -22,7 +22,7 @@ import { nextSyncSetVersion } from '../../state/groups/group-changes.ts';
 import { awaitsRestoredMaster, isBeingRestored } from '../../state/queries.ts';
 import { isTakenBack } from '../../state/site-moves/drill-queries.ts';
 import type { BrokerGroup, GroupPhase } from '../../state/state.ts';
-import { findRecord } from '../../state/tier/history.ts';
+import { findRecord, LEFT_ALONE } from '../../state/tier/history.ts';
 import { closedSites } from '../../state/tier/stops.ts';
 import { eligibilityNow } from './alignment/succession.ts';
 import { asLastSeen, knowsRestarts, proposeCheckpoint } from './checkpoints.ts';
@@ -181,6 +181,9 @@ function choose(context: Context, group: BrokerGroup, phase: Fencing, run: Group
     promote(context, group, phase, run, choice, reads, now);
     return;
   }
+  // A stop or a cool-down may have held this failover back. Its alert would be a second page for the same outage.
+  if (choice.kind === 'unprovable' || choice.kind === 'barred')
+    context.alerts.clear(LEFT_ALONE, aboutGroup(group.key), 'unprovable');
   if (choice.kind === 'unprovable') {
     const detail = shortfallText(context, group, run, choice, reachableReads(context, group, run, now, null));
     const message = `${STALLED} No promotion could be proven lossless: ${detail}`;

@@ -155,6 +155,18 @@ for (const scope of [
   });
 }
 
+test('a failover that stalls after its stop was lifted no longer pages about that stop', () => {
+  const tier = adoptedGroup();
+  const scope = { kind: 'group', group: KEY } as const;
+  assert.equal(tier.ask(stop(scope)).ok, true);
+  tier.servers.of(A2).answers.set('revoke', { kind: 'failed', reason: 'unreachable', detail: 'no route' });
+  tier.servers.kill(M);
+  tier.until(() => tier.alerts.includes('automaticStopped'), 'alert', 3_000);
+  assert.equal(tier.ask(resume(scope)).ok, true);
+  tier.until(() => tier.alerts.includes('unprovable'), 'the failover stalls', 5_000);
+  assert.ok(!tier.alerts.includes('automaticStopped'));
+});
+
 test('a stop elsewhere does not hold a group', () => {
   const tier = adoptedGroup();
   assert.equal(tier.ask(stop({ kind: 'idc', site: siteName('idc-b') })).ok, true);
