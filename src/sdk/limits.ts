@@ -95,8 +95,9 @@ export const SDK_LIMITS = {
   firstWaitRoundMs: 40,
   /**
    * For this long after it opens, a connection retries NOREPLICAS at once, because the slaves may be just attaching.
+   * Their handshake takes five round trips, which is 150 ms between distant IDCs.
    */
-  slavesAttachWithinMs: 100,
+  slavesAttachWithinMs: 200,
   /** After this long without a NOREPLICAS error, the time towards `shortForMs` starts again. */
   shortForgottenMs: 2_000,
   /** How long a group that just failed is passed over while another one takes writes. */
