@@ -20,7 +20,7 @@ import type { AddressFilter } from '../net/inbound/address-ranges.ts';
 import type { OpenConnection } from '../redis/connections.ts';
 import type { BrokerAccess } from '../rocketmq/client/broker-access.ts';
 import type { ClientSettings } from './kafka/client/kafka-client.ts';
-import type { AccessSettings } from './streams/master-session.ts';
+import type { MasterAccessSettings } from './streams/master-session.ts';
 
 /** How this node reaches brokers. */
 export type BrokerAccessPorts = {
@@ -28,7 +28,7 @@ export type BrokerAccessPorts = {
   readonly clock: ClockPort;
   readonly openConnection: OpenConnection;
   /** The settings for connecting to Redis servers; null if this node has none. */
-  readonly redis: AccessSettings | null;
+  readonly redis: MasterAccessSettings | null;
   readonly accessOfCluster: (cluster: string | null) => BrokerAccess;
   /** The TLS and SASL settings for each Kafka cluster, by the key of the external cluster. */
   readonly kafkaLogins: ReadonlyMap<string, Pick<ClientSettings, 'tls' | 'sasl'>>;

@@ -6,7 +6,7 @@
 import type { BrokerConfig } from '../core/broker-config/running-brokers.ts';
 import type { Result } from '../core/primitives/refusal.ts';
 import type { Command } from '../core/state/command.ts';
-import type { ChangeView, Holder, TopicPlace } from '../core/state/topic-view.ts';
+import type { Holder, QueueChangeView, TopicPlace } from '../core/state/topic-view.ts';
 import type { Closing, ClosingCheck, WritableOutcome } from '../core/topics/closings.ts';
 import type { BrokerDetails, ConsumerDetails, TopicDetails } from '../core/topics/details.ts';
 import type { Inventory } from '../core/topics/inventory.ts';
@@ -250,7 +250,7 @@ export type TopicBroker = Searcher & {
 };
 
 /** The result of one round of work on a change of queues. */
-export type Round = {
+export type ChangeRound = {
   /** The command that begins the next phase, or null if this phase goes on. */
   readonly next: Command | null;
   readonly waitsFor: readonly string[];
@@ -264,7 +264,7 @@ export type Procedure = {
    * Returns the function that does one round of the change's present phase. That function's argument is the time since
    * `beginPhase` was called.
    */
-  beginPhase(change: ChangeView): (phaseAgeMs: number) => Promise<Result<Round>>;
+  beginPhase(change: QueueChangeView): (phaseAgeMs: number) => Promise<Result<ChangeRound>>;
   /** Closes the connections that the procedure keeps between rounds. */
   close?(): void;
 };

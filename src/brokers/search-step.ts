@@ -3,14 +3,14 @@
 import type { MessageLife } from '../core/primitives/message-life.ts';
 import type { Result } from '../core/primitives/refusal.ts';
 import type { TopicPlace } from '../core/state/topic-view.ts';
-import type { Step, Wanted } from '../core/topics/messages/steps.ts';
+import type { SearchStep, Wanted } from '../core/topics/messages/steps.ts';
 
 /**
  * The arguments of one call of `look`. `at` is null at the beginning of a search step, and otherwise the position that
  * the previous call returned.
  */
-export type Look = {
-  readonly step: Step;
+export type SearchLookup = {
+  readonly step: SearchStep;
   readonly wanted: Wanted;
   readonly at: string | null;
   readonly limit: number;
@@ -40,7 +40,7 @@ export type Searcher = {
    */
   locate?(text: string): Promise<Result<Located | null>>;
   /** Continues a search step at one place. Each call does a bounded amount of work. */
-  look(place: TopicPlace, look: Look): Promise<Result<Looked>>;
+  look(place: TopicPlace, look: SearchLookup): Promise<Result<Looked>>;
   /**
    * For each queue from which messages have been removed, the time of the oldest remaining message, or null if the
    * queue is empty.
@@ -50,7 +50,7 @@ export type Searcher = {
 
 /** Estimates the progress of a search step from 0 to 1, assuming that the queues are read one after the other. */
 export const shareOf = (
-  { fromWallMs, untilWallMs }: Step,
+  { fromWallMs, untilWallMs }: SearchStep,
   queue: number,
   queues: number,
   wallMs: number,

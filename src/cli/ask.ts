@@ -12,7 +12,7 @@ import type {
   AdminRequest,
 } from '../sdk/admin-client.ts';
 import { failureOutcome, failureText, type Outcome } from './outcome.ts';
-import type { Progress } from './terminal.ts';
+import type { ProgressDisplay } from './terminal.ts';
 
 class RequestFailed extends Error {
   readonly failure: AdminFailure;
@@ -40,7 +40,7 @@ export type Ask = <Name extends AdminEndpoint>(
 ) => Promise<AnswerOf<Name>>;
 
 export const askThrough =
-  (client: AdminClient, progress: Progress): Ask =>
+  (client: AdminClient, progress: ProgressDisplay): Ask =>
   async (doing, name, request) =>
     orFail(await progress.during(doing, client.call(name, request)));
 

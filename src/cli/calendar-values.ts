@@ -1,9 +1,7 @@
 /** Reads days, dates and windows as people type them. Ambiguous input is refused, never guessed. */
 import { InvalidArgumentError } from 'commander';
-import { WEEKDAYS } from '../core/primitives/calendar.ts';
+import { WEEKDAYS, type Weekday } from '../core/primitives/calendar.ts';
 import { readDuration } from './option-values.ts';
-
-export type Weekday = (typeof WEEKDAYS)[number];
 
 const DAY_NAMES = ['monday', 'tuesday', 'wednesday', 'thursday', 'friday', 'saturday', 'sunday'];
 const MONTH_NAMES =

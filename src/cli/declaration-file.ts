@@ -3,14 +3,14 @@ import { createReadStream } from 'node:fs';
 import { FILE_LIMITS } from '../contract/application-file.ts';
 import { sortedBy } from '../core/primitives/lists.ts';
 import { listMistakes, type Mistake } from '../yaml/mistakes.ts';
-import type { SettingPath, SettingsText, Suspect } from '../yaml/settings-text.ts';
+import type { SettingPath, SettingsText, SuspectPattern } from '../yaml/settings-text.ts';
 import { usage } from './connection.ts';
 
 /**
  * Patterns of values that are valid YAML, but probably do not mean what their author intended. Each comes
  * with its error message.
  */
-export const SUSPECTS: readonly Suspect[] = [
+export const SUSPECTS: readonly SuspectPattern[] = [
   [
     /^[1-9]\d{0,2}\.\d{3}$/,
     'a dot that may separate thousands; write the number without it, or with fewer decimals',

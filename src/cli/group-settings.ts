@@ -5,7 +5,7 @@
 
 import { type Command, Option } from 'commander';
 import { ON_SHORTAGE, USERS_IN, WRITE_POLICIES } from '../contract/choices.ts';
-import type { GroupSettings } from '../contract/groups.ts';
+import type { GroupSettingsAnswer } from '../contract/groups.ts';
 import { durationText } from '../core/primitives/figure-text.ts';
 import { DEFAULT_BUSY_TIMEOUT_MS, GROUP_DEFAULTS, LIMITS } from '../core/primitives/limits.ts';
 import { exactDuration } from '../core/primitives/quantities.ts';
@@ -23,7 +23,7 @@ type Setting<Value> = {
   readonly shownDefault?: string;
 };
 
-type Values = { [Name in keyof Required<GroupSettings>]: NonNullable<GroupSettings[Name]> };
+type Values = { [Name in keyof Required<GroupSettingsAnswer>]: NonNullable<GroupSettingsAnswer[Name]> };
 
 const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
   policy: {
@@ -101,7 +101,7 @@ const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
   },
 };
 
-const DEFAULTS: GroupSettings = GROUP_DEFAULTS;
+const DEFAULTS: GroupSettingsAnswer = GROUP_DEFAULTS;
 
 export const USE_NAMES = ['queue', 'cache'] as const;
 
@@ -109,7 +109,7 @@ export const USE_NAMES = ['queue', 'cache'] as const;
 export const USES = {
   queue: { policy: 'cross-idc', onShortage: 'block', timeFenceSeconds: GROUP_DEFAULTS.timeFenceSeconds },
   cache: { policy: 'async', onShortage: 'degrade', timeFenceSeconds: 0 },
-} as const satisfies Record<(typeof USE_NAMES)[number], Partial<GroupSettings>>;
+} as const satisfies Record<(typeof USE_NAMES)[number], Partial<GroupSettingsAnswer>>;
 
 const useOption = () =>
   new Option(
@@ -134,7 +134,7 @@ function applyUse(command: AnyCommand): void {
   else if (open.length === decided.length) command.setOptionValue('isUseOpen', true);
 }
 
-const names = Object.keys(SETTINGS) as (keyof GroupSettings)[];
+const names = Object.keys(SETTINGS) as (keyof GroupSettingsAnswer)[];
 
 /** The flags of all settings, for the usage error of a `group set` that names none. */
 export const SETTING_FLAGS = ['--use', ...names.map((name) => SETTINGS[name].option().long)].join(', ');
@@ -156,7 +156,7 @@ export function withSettings(command: Command, use: 'declaration' | 'change'): C
 }
 
 /** Picks the group settings out of the parsed options, under their field names in the HTTP interface. */
-export function settingsIn(options: object): Partial<GroupSettings> {
+export function settingsIn(options: object): Partial<GroupSettingsAnswer> {
   const given = new Map<string, unknown>(Object.entries(options));
   return Object.fromEntries(
     names
@@ -165,13 +165,13 @@ export function settingsIn(options: object): Partial<GroupSettings> {
   );
 }
 
-const rowOf = <Name extends keyof GroupSettings>(
+const rowOf = <Name extends keyof GroupSettingsAnswer>(
   name: Name,
   value: Values[Name],
 ): [title: string, text: string] => [SETTINGS[name].title, SETTINGS[name].text(value)];
 
 /** Returns a title and a formatted value for each setting that `settings` contains. */
-export const settingRows = (settings: Partial<GroupSettings>): [title: string, text: string][] =>
+export const settingRows = (settings: Partial<GroupSettingsAnswer>): [title: string, text: string][] =>
   names.flatMap((name) => {
     const value = settings[name];
     return value === undefined ? [] : [rowOf(name, value)];

@@ -22,7 +22,7 @@ import { NO_PROGRESS } from './terminal.ts';
  * The result of one check of a pause or resume. `unknowable`: waiting longer cannot show whether it took effect.
  * `overruled`: another operator's pause or resume contradicts this one.
  */
-export type Finding =
+export type PauseCheck =
   | { readonly kind: 'done'; readonly text: string; readonly warnings: readonly string[] }
   | { readonly kind: 'waiting' | 'unknowable' | 'overruled'; readonly text: string };
 
@@ -38,7 +38,7 @@ const PLAIN_MEMBERS_MS = 15_000;
 const namesOf = (members: readonly { readonly member: string }[]): string =>
   firstNames([...new Set(members.map(({ member }) => member))].sort(), MEMBERS_NAMED);
 
-const waiting = (text: string): Finding => ({ kind: 'waiting', text });
+const waiting = (text: string): PauseCheck => ({ kind: 'waiting', text });
 
 const queuesOf = (sets: readonly QueueSet[]): string[] =>
   sets.flatMap(({ topic, group, queues }) => queues.map((queue) => `${topic}/${group}/${queue}`));
@@ -70,7 +70,7 @@ export class PauseWatch {
   }
 
   /** Whether the last handler of the paused members has ended. */
-  async drained(nowMs: number): Promise<Finding> {
+  async drained(nowMs: number): Promise<PauseCheck> {
     const members = await this.#members();
     if ('kind' in members) return members;
     const covered = members.filter((member) => covers(this.#scope, member));
@@ -87,7 +87,7 @@ export class PauseWatch {
   }
 
   /** Whether the resumed members have claimed their queues. */
-  async reading(): Promise<Finding> {
+  async reading(): Promise<PauseCheck> {
     const members = await this.#members();
     if ('kind' in members) return members;
     const covered = members.filter((member) => covers(this.#scope, member));
@@ -102,7 +102,7 @@ export class PauseWatch {
   }
 
   /** All members of the group, or why they are not known. */
-  async #members(): Promise<readonly Member[] | Finding> {
+  async #members(): Promise<readonly Member[] | PauseCheck> {
     const { client, cluster } = this.#invocation;
     const answer = await client.call('clientList', {
       query: { cluster, consumerGroup: this.#consumerGroup },
@@ -132,7 +132,7 @@ export class PauseWatch {
     return !group.value.pauses?.some(({ scope }) => pauseScopeText(scope) === pauseScopeText(this.#scope));
   }
 
-  async #drainedOnStreams(members: readonly Member[], nowMs: number): Promise<Finding> {
+  async #drainedOnStreams(members: readonly Member[], nowMs: number): Promise<PauseCheck> {
     const scope = this.#scope;
     const streams = await askForBacklogs(this.#invocation, { consumerGroup: this.#consumerGroup });
     if (!streams.ok) return waiting(`the Streams cannot be read: ${failureText(streams.failure)}`);

@@ -4,7 +4,7 @@ import type { AdminClient, AdminClientOptions } from '../sdk/admin-client.ts';
 import type { Ask } from './ask.ts';
 import type { Interruption } from './interruption.ts';
 import type { Outcome } from './outcome.ts';
-import type { CliIo, Confirm, Paint, Progress } from './terminal.ts';
+import type { CliIo, Confirm, Paint, ProgressDisplay } from './terminal.ts';
 
 export type Invocation = {
   readonly ask: Ask;
@@ -21,7 +21,7 @@ export type Invocation = {
   /** For commands that connect with the SDK. */
   readonly caFile?: string | undefined;
   readonly paint: Paint;
-  readonly progress: Progress;
+  readonly progress: ProgressDisplay;
   /** Prints a line before the command ends, and returns false once nobody reads the output. Null under `--json`. */
   readonly printLine: ((line: string) => boolean) | null;
   readonly confirm: Confirm | null;

@@ -37,7 +37,7 @@ const WAIT_LIMIT_MS = 1_000;
 const TERMINAL_INTERVAL_MS = 1_000;
 const FILE_INTERVAL_MS = 10_000;
 
-export type Progress = {
+export type ProgressDisplay = {
   /** Awaits `work`. After a second, prints `what` with the elapsed time until the work ends. */
   during<Value>(what: string | (() => string), work: Promise<Value>): Promise<Value>;
   /** Prints a line that later progress does not overwrite. */
@@ -45,9 +45,9 @@ export type Progress = {
 };
 
 /** Prints nothing. For a sub-step of work whose progress is already shown. */
-export const NO_PROGRESS: Progress = { during: (_, work) => work, note: () => undefined };
+export const NO_PROGRESS: ProgressDisplay = { during: (_, work) => work, note: () => undefined };
 
-export function progressOn(io: Pick<CliIo, 'stderr' | 'isTTY'>): Progress {
+export function progressOn(io: Pick<CliIo, 'stderr' | 'isTTY'>): ProgressDisplay {
   const clear = io.isTTY ? '\r\u001b[2K' : '';
   return {
     note: (line) => {

@@ -5,9 +5,9 @@ import { entryOf } from '../core/alerts/catalogue.ts';
 import { openTable } from '../core/primitives/unknown-values.ts';
 import { bytesText, spaced, spanText, type Tone, toneOfLevel } from './words.ts';
 
-export type GroupName = { readonly cluster: string; readonly name: string };
+export type QualifiedGroupName = { readonly cluster: string; readonly name: string };
 
-export const groupKeyOf = ({ cluster, name }: GroupName): string => `${cluster}/${name}`;
+export const groupKeyOf = ({ cluster, name }: QualifiedGroupName): string => `${cluster}/${name}`;
 
 export const masterOf = (group: PulseGroup): PulseServer | null =>
   group.servers.find(({ role }) => role === 'master') ?? null;

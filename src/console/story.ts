@@ -12,13 +12,13 @@ import { bytesText, capitalized, spaced, type Tone } from './words.ts';
 type Evidence = HistoryRecordAnswer['evidence'][number];
 
 /** One step of a failover or move. `name` is its name in the record, and `atMs` the time since the first event. */
-export type Step = {
+export type StoryStep = {
   readonly name: string;
   readonly label: string;
   readonly detail: string;
   readonly atMs: number;
 };
-export type Verdict = Omit<Evidence, 'wallMs'> & { readonly atMs: number };
+export type SiteVerdict = Omit<Evidence, 'wallMs'> & { readonly atMs: number };
 
 export type Candidate = {
   readonly id: string;
@@ -28,7 +28,7 @@ export type Candidate = {
   readonly detail: string;
 };
 
-export type Conclusion = { readonly tone: Tone; readonly text: string; readonly detail: string };
+export type StoryConclusion = { readonly tone: Tone; readonly text: string; readonly detail: string };
 
 export type Story = {
   /** An id that is unique across Redis records and RocketMQ elections. */
@@ -50,14 +50,14 @@ export type Story = {
   readonly by: string;
   readonly startWallMs: number;
   /** Each node's latest verdict on the old master. */
-  readonly verdicts: readonly Verdict[];
+  readonly verdicts: readonly SiteVerdict[];
   /** The steps until the new master took writes, or as far as the move got. `afterwards` has the later ones. */
-  readonly steps: readonly Step[];
-  readonly afterwards: readonly Step[];
+  readonly steps: readonly StoryStep[];
+  readonly afterwards: readonly StoryStep[];
   /** The time from the first event until the new master took writes. Null if the record does not show that. */
   readonly tookMs: number | null;
   readonly candidates: readonly Candidate[];
-  readonly conclusion: Conclusion;
+  readonly conclusion: StoryConclusion;
 };
 
 const STEP_LABELS: ReadonlyMap<string, string> = new Map([
@@ -125,9 +125,9 @@ function timesOf({ evidence, steps }: Pick<HistoryRecordAnswer, 'evidence' | 'st
 type Loss = HistoryRecordAnswer['loss'];
 
 /** The conclusion to show when it is not proven that the new master holds every acknowledged write. */
-function unprovenLoss({ predictedBytes, measuredBytes }: Loss, kept: string): Conclusion {
+function unprovenLoss({ predictedBytes, measuredBytes }: Loss, kept: string): StoryConclusion {
   const bytes = measuredBytes ?? predictedBytes;
-  const said = (text: string, basis: string): Conclusion => ({
+  const said = (text: string, basis: string): StoryConclusion => ({
     tone: 'warning',
     text,
     detail: `${basis} ${kept}`,
@@ -147,7 +147,7 @@ function unprovenLoss({ predictedBytes, measuredBytes }: Loss, kept: string): Co
 }
 
 /** The conclusion about lost writes. It claims no loss only if that is proven, or was measured as zero bytes. */
-function lossOf({ loss, tail, reason, steps, candidates }: HistoryRecordAnswer): Conclusion {
+function lossOf({ loss, tail, reason, steps, candidates }: HistoryRecordAnswer): StoryConclusion {
   const kept =
     tail === null
       ? ''
@@ -161,7 +161,7 @@ function lossOf({ loss, tail, reason, steps, candidates }: HistoryRecordAnswer):
   return { tone: 'ok', text: 'Nothing that was acknowledged was lost.', detail };
 }
 
-function unknownLoss({ tailBytes }: BrokerSetRecordAnswer): Conclusion {
+function unknownLoss({ tailBytes }: BrokerSetRecordAnswer): StoryConclusion {
   const detail =
     tailBytes === undefined
       ? 'The old master may have acknowledged messages that its successor lacks.'
@@ -173,7 +173,7 @@ function unknownLoss({ tailBytes }: BrokerSetRecordAnswer): Conclusion {
  * The conclusion about lost messages after a RocketMQ election. Unless the election was unsafe, the new master was in
  * the sync state set, and so holds everything that the whole set acknowledged.
  */
-function lossOfElection(record: BrokerSetRecordAnswer): Conclusion {
+function lossOfElection(record: BrokerSetRecordAnswer): StoryConclusion {
   const { unsafe, reason, loss, predictedLossBytes: bytes } = record;
   if (loss === 'none') {
     const detail = 'The old master could acknowledge only messages that its successor has.';

@@ -326,7 +326,7 @@ export const groupListAnswerSchema = z.object({
   next: nextPageSchema,
 });
 
-export type GroupSettings = z.infer<z.ZodObject<typeof settingsShape>>;
+export type GroupSettingsAnswer = z.infer<z.ZodObject<typeof settingsShape>>;
 export type ReplicaDeclaration = z.input<typeof replicaDeclarationSchema>;
 export type GroupDeclarationRequest = z.input<typeof groupDeclarationSchema>;
 export type GroupPlanAnswer = z.infer<typeof groupPlanSchema>;

@@ -12,7 +12,7 @@ import { RouteClient } from '../sdk/route-client.ts';
 import { Session } from '../sdk/session.ts';
 import { systemTier, systemTime } from '../sdk/system-ports.ts';
 import { type BrokerLogins, type LoginTarget, loginTargetsOf } from './broker-logins.ts';
-import type { Caller } from './callers.ts';
+import type { GatewayCaller } from './callers.ts';
 import { type ClientOptions, optionsFor } from './clients.ts';
 import { GATEWAY_LIMITS } from './limits.ts';
 import { LoginWatch } from './login-watch.ts';
@@ -26,7 +26,7 @@ type Ports = {
   onBug(error: unknown): void;
 };
 
-type UsedTopic = { caller: Caller; usedMs: number; hasWorked: boolean; route: RouteAnswer | null };
+type UsedTopic = { caller: GatewayCaller; usedMs: number; hasWorked: boolean; route: RouteAnswer | null };
 type Failure = { readonly code: string; readonly message: string };
 
 /**
@@ -80,7 +80,7 @@ export class BrokerHealth {
   }
 
   /** Notes that a caller has sent or received messages of the topic, or has met this failure. */
-  noteUse(caller: Caller, topic: string, failure: Failure | null): void {
+  noteUse(caller: GatewayCaller, topic: string, failure: Failure | null): void {
     if (failure !== null && !isFromBroker(failure)) return;
     if (failure !== null) this.#watch.suspect();
     if (!this.#topics.has(topic) && this.#topics.size >= GATEWAY_LIMITS.logins.topics) return;
@@ -118,7 +118,7 @@ export class BrokerHealth {
   async #targets(): Promise<LoginTarget[]> {
     this.#forgetUnused();
     const byToken = new Map<string, RouteClient>();
-    const routesOf = (caller: Caller): RouteClient => {
+    const routesOf = (caller: GatewayCaller): RouteClient => {
       const routes = byToken.get(caller.token) ?? new RouteClient(optionsFor(this.#ports.clients, caller));
       byToken.set(caller.token, routes);
       return routes;
@@ -153,7 +153,7 @@ export class BrokerHealth {
    * Reports a refused login to the tier. The report gets a separate session, because nodes of earlier releases refuse
    * such a report.
    */
-  #startReport({ name, topic }: LoginTarget, caller: Caller): Session {
+  #startReport({ name, topic }: LoginTarget, caller: GatewayCaller): Session {
     const options = optionsFor(this.#ports.clients, caller);
     const presence = { isBackground: true };
     const refusedLogin = { gateway: this.#ports.advertised, group: name };

@@ -7,7 +7,7 @@ import { resolver } from '../net/outbound/resolver.ts';
 import { AdminClient } from '../sdk/admin-client.ts';
 import { GATEWAY_LIMITS } from './limits.ts';
 
-export type Caller = Grant & { readonly name: string; readonly token: string };
+export type GatewayCaller = Grant & { readonly name: string; readonly token: string };
 export type TierAccess = {
   readonly nodes: readonly string[];
   readonly nodeTls?: ConnectionOptions | undefined;
@@ -24,8 +24,8 @@ export class Callers {
   readonly #tier: TierAccess;
   readonly #onRevoked: (token: string, refusal: Refusal) => void;
   readonly #fetch: typeof fetch;
-  readonly #known = new Map<string, { readonly caller: Caller; readonly confirmedMs: number }>();
-  readonly #checks = new Map<string, Promise<Result<Caller>>>();
+  readonly #known = new Map<string, { readonly caller: GatewayCaller; readonly confirmedMs: number }>();
+  readonly #checks = new Map<string, Promise<Result<GatewayCaller>>>();
 
   /** `onRevoked` is called when the tier refuses a token: it was revoked or rotated, has expired, or was never valid. */
   constructor(tier: TierAccess, onRevoked: (token: string, refusal: Refusal) => void) {
@@ -34,7 +34,7 @@ export class Callers {
     this.#fetch = fetchThrough(resolver, { isBackground: true, tls: tier.nodeTls });
   }
 
-  forget({ token }: Caller): void {
+  forget({ token }: GatewayCaller): void {
     this.#known.delete(token);
   }
 
@@ -62,7 +62,7 @@ export class Callers {
     return answer;
   }
 
-  async of(authorization: string | undefined): Promise<Result<Caller>> {
+  async of(authorization: string | undefined): Promise<Result<GatewayCaller>> {
     const token = BEARER.exec(authorization ?? '')?.[1];
     if (token === undefined)
       return refused('unauthorized', 'This needs a token of the tier. Send `Authorization: Bearer <token>`.');
@@ -70,7 +70,7 @@ export class Callers {
   }
 
   /** A known token is checked again in the background, so that no request waits for the tier. */
-  async ofToken(token: string): Promise<Result<Caller>> {
+  async ofToken(token: string): Promise<Result<GatewayCaller>> {
     const { fresh, withoutTier } = GATEWAY_LIMITS.tokenMs;
     const known = this.#known.get(token);
     const ageMs = performance.now() - (known?.confirmedMs ?? Number.NEGATIVE_INFINITY);
@@ -89,7 +89,7 @@ export class Callers {
     return quick !== null && !this.#known.has(token) ? quick : accepted(known.caller);
   }
 
-  #check(token: string): Promise<Result<Caller>> {
+  #check(token: string): Promise<Result<GatewayCaller>> {
     const underWay = this.#checks.get(token);
     if (underWay !== undefined) return underWay;
     if (!this.#known.has(token) && this.#checks.size >= GATEWAY_LIMITS.tokenChecksAtOnce)
@@ -101,7 +101,7 @@ export class Callers {
     return check;
   }
 
-  async #ask(token: string): Promise<Result<Caller>> {
+  async #ask(token: string): Promise<Result<GatewayCaller>> {
     let answer = await this.askTier(token);
     if (!answer.ok && answer.failure.kind === 'unreachable' && this.#known.has(token))
       answer = await this.askTier(token, PATIENT_TIMEOUT_MS);

@@ -7,17 +7,17 @@ import type { GatewayAddress } from '../core/streams/session-messages.ts';
 import { Producer, type ProducerOptions } from '../sdk/producer.ts';
 import type { SdkEvent } from '../sdk/sdk-event.ts';
 import type { BrokerLogins } from './broker-logins.ts';
-import type { Caller } from './callers.ts';
+import type { GatewayCaller } from './callers.ts';
 import { GATEWAY_LIMITS } from './limits.ts';
-import { Subscription } from './subscription.ts';
+import { GatewaySubscription } from './subscription.ts';
 
 export type ClientOptions = Pick<ProducerOptions, 'nodes' | 'nodeTls' | 'cluster' | 'idc'>;
-export type Reading = { readonly topic: string; readonly consumerGroup: string };
+export type SubscriptionName = { readonly topic: string; readonly consumerGroup: string };
 
 type Ports = {
   logins(): BrokerLogins;
   address(): GatewayAddress;
-  onEvent(event: SdkEvent, caller: Caller): void;
+  onEvent(event: SdkEvent, caller: GatewayCaller): void;
   /** Has the token checked at the tier, if its last check is too old. */
   checkToken(token: string): void;
 };
@@ -28,7 +28,7 @@ const FULL = refused(
 );
 
 /** The options of a client that acts for this caller. */
-export function optionsFor(options: ClientOptions, { token, name, scope }: Caller) {
+export function optionsFor(options: ClientOptions, { token, name, scope }: GatewayCaller) {
   const prefix = `${options.cluster}/`;
   return {
     ...options,
@@ -42,9 +42,9 @@ export class Clients {
   readonly #options: ClientOptions;
   readonly #ports: Ports;
   readonly #producers = new Map<string, { readonly producer: Producer; usedMs: number }>();
-  readonly #subscriptions = new Map<string, Subscription>();
+  readonly #subscriptions = new Map<string, GatewaySubscription>();
   /** Subscriptions that are closing, but still take the receipts of their messages. */
-  readonly #retiring = new Set<Subscription>();
+  readonly #retiring = new Set<GatewaySubscription>();
   #retired: Promise<unknown> = Promise.resolve();
   readonly #sweep = setInterval(() => {
     this.#closeIdle();
@@ -61,7 +61,7 @@ export class Clients {
     return this.#allSubscriptions().reduce((sum, { held }) => sum + held, 0);
   }
 
-  producerOf(caller: Caller): Result<Producer> {
+  producerOf(caller: GatewayCaller): Result<Producer> {
     if (this.stopping !== null) return this.stopping;
     const known = this.#producers.get(caller.token);
     if (known === undefined && this.#isFull()) return FULL;
@@ -77,15 +77,22 @@ export class Clients {
     return accepted(kept.producer);
   }
 
-  find({ token }: Caller, { topic, consumerGroup }: Reading): Subscription | undefined {
+  find(
+    { token }: GatewayCaller,
+    { topic, consumerGroup }: SubscriptionName,
+  ): GatewaySubscription | undefined {
     return this.#subscriptions.get(`${topic} ${consumerGroup} ${token}`);
   }
 
-  ofSession(id: string | null): Subscription | undefined {
+  ofSession(id: string | null): GatewaySubscription | undefined {
     return this.#allSubscriptions().find(({ sessionId }) => sessionId === id);
   }
 
-  subscribe(caller: Caller, reading: Reading, tags: readonly string[] | undefined): Result<Subscription> {
+  subscribe(
+    caller: GatewayCaller,
+    reading: SubscriptionName,
+    tags: readonly string[] | undefined,
+  ): Result<GatewaySubscription> {
     if (this.stopping !== null) return this.stopping;
     const known = this.find(caller, reading);
     if (known !== undefined && known.tagExpression !== tagExpression(tags)) {
@@ -98,7 +105,7 @@ export class Clients {
       .slice(0, 64)}`;
     const subscription =
       known ??
-      new Subscription(
+      new GatewaySubscription(
         { ...this.#optionsOf(caller), ...reading, member, ...(tags && { tags }) },
         this.#ports.address,
         (event) => this.#ports.onEvent(event, caller),
@@ -142,11 +149,11 @@ export class Clients {
     return this.#producers.size + this.#subscriptions.size >= GATEWAY_LIMITS.clients;
   }
 
-  #optionsOf(caller: Caller) {
+  #optionsOf(caller: GatewayCaller) {
     return { ...optionsFor(this.#options, caller), ...this.#ports.logins() };
   }
 
-  #allSubscriptions(): Subscription[] {
+  #allSubscriptions(): GatewaySubscription[] {
     return [...this.#subscriptions.values(), ...this.#retiring];
   }
 

@@ -6,17 +6,23 @@ import { openTable } from '../core/primitives/unknown-values.ts';
 import { REFUSAL_STATUS, refusalOfIssues } from '../http/refusals.ts';
 import type { SendOutcome } from '../sdk/send-outcome.ts';
 import type { BrokerHealth } from './broker-health.ts';
-import type { Caller } from './callers.ts';
-import type { Clients, Reading } from './clients.ts';
+import type { GatewayCaller } from './callers.ts';
+import type { Clients, SubscriptionName } from './clients.ts';
 import type { Forwarding } from './forwarding.ts';
 import { GATEWAY_LIMITS } from './limits.ts';
-import { OPERATIONS, type Outgoing, type Settlement, sendSchemas, settlementSchema } from './operations.ts';
+import {
+  type GatewayMessage,
+  OPERATIONS,
+  type Settlement,
+  sendSchemas,
+  settlementSchema,
+} from './operations.ts';
 import { sessionOfReceipt } from './receipts.ts';
 
-export type Answer = { readonly status: number; readonly body: unknown };
-export type Call = {
-  readonly caller: Caller;
-  readonly reading: Reading;
+export type GatewayAnswer = { readonly status: number; readonly body: unknown };
+export type GatewayCall = {
+  readonly caller: GatewayCaller;
+  readonly reading: SubscriptionName;
   readonly body: unknown;
   readonly request: FastifyRequest;
   readonly reply: FastifyReply;
@@ -26,10 +32,10 @@ export type HandlerPorts = {
   readonly brokers: BrokerHealth;
   readonly forwarding: Forwarding;
   count(event: string, messages: number): void;
-  onNewReader(request: FastifyRequest, caller: Caller): void;
+  onNewReader(request: FastifyRequest, caller: GatewayCaller): void;
 };
 
-const ok = (body: unknown): Result<Answer> => accepted({ status: 200, body });
+const ok = (body: unknown): Result<GatewayAnswer> => accepted({ status: 200, body });
 
 export function parse<Schema extends z.ZodType>(
   part: string,
@@ -53,7 +59,7 @@ function statusOf(outcome: SendOutcome): number {
 }
 
 const messageOf = (
-  { body, bodyBase64 = '', key, tag, properties, id, delayMs }: Outgoing,
+  { body, bodyBase64 = '', key, tag, properties, id, delayMs }: GatewayMessage,
   trace: FastifyRequest['headers'],
 ) => ({
   body: body ?? Buffer.from(bodyBase64, 'base64'),
@@ -67,8 +73,8 @@ const messageOf = (
 
 async function send(
   { clients, brokers, count }: HandlerPorts,
-  { caller, reading: { topic }, body, request: { headers } }: Call,
-): Promise<Result<Answer>> {
+  { caller, reading: { topic }, body, request: { headers } }: GatewayCall,
+): Promise<Result<GatewayAnswer>> {
   const isBatch = typeof body === 'object' && body !== null && 'messages' in body;
   const parsed = parse('body', isBatch ? sendSchemas.many : sendSchemas.one, body);
   if (!parsed.ok) return parsed;
@@ -93,8 +99,8 @@ async function send(
 
 async function receive(
   { clients, brokers, count, onNewReader }: HandlerPorts,
-  { caller, reading, body, request, reply }: Call,
-): Promise<Result<Answer>> {
+  { caller, reading, body, request, reply }: GatewayCall,
+): Promise<Result<GatewayAnswer>> {
   const wish = parse('body', OPERATIONS.receive.body, body);
   if (!wish.ok) return wish;
   const subscription = clients.subscribe(caller, reading, wish.value.tags);
@@ -114,8 +120,8 @@ const settle =
   (operation: Settlement['operation']) =>
   async (
     { clients, forwarding, count }: HandlerPorts,
-    { caller, reading, body }: Call,
-  ): Promise<Result<Answer>> => {
+    { caller, reading, body }: GatewayCall,
+  ): Promise<Result<GatewayAnswer>> => {
     const parsed = parse('body', OPERATIONS[operation].body, body);
     if (!parsed.ok) return parsed;
     const settlement = settlementSchema.parse({ ...parsed.value, ...reading, operation });
@@ -168,7 +174,7 @@ export const HANDLERS = {
  * Handles receipts that another gateway has forwarded. The request needs no token, because only the receiver of a
  * message knows its receipt.
  */
-export function takeForwarded({ clients }: HandlerPorts, body: unknown): Result<Answer> {
+export function takeForwarded({ clients }: HandlerPorts, body: unknown): Result<GatewayAnswer> {
   const parsed = parse('body', settlementSchema, body);
   if (!parsed.ok) return parsed;
   return ok({

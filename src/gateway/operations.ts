@@ -45,7 +45,7 @@ const outgoingSchema = z
     error: 'either `body` or `bodyBase64`',
     path: ['body'],
   });
-export type Outgoing = z.output<typeof outgoingSchema>;
+export type GatewayMessage = z.output<typeof outgoingSchema>;
 
 export const sendSchemas = {
   one: outgoingSchema,

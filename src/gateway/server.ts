@@ -19,12 +19,12 @@ import type { SdkEvent } from '../sdk/sdk-event.ts';
 import { type BodyLimits, parseJson, readBody } from './bodies.ts';
 import { BrokerHealth } from './broker-health.ts';
 import type { BrokerLogins } from './broker-logins.ts';
-import { type Caller, Callers } from './callers.ts';
+import { Callers, type GatewayCaller } from './callers.ts';
 import { type ClientOptions, Clients } from './clients.ts';
 import { Forwarding } from './forwarding.ts';
 import {
-  type Answer,
   GATEWAY_STATUS,
+  type GatewayAnswer,
   HANDLERS,
   type HandlerPorts,
   parse,
@@ -64,7 +64,7 @@ function answerPlainClients({ server }: FastifyInstance, checks: HealthChecks): 
   );
 }
 
-function respond(reply: FastifyReply, answer: Result<Answer>): number {
+function respond(reply: FastifyReply, answer: Result<GatewayAnswer>): number {
   const { status, body } = answer.ok
     ? answer.value
     : { status: GATEWAY_STATUS[answer.refusal.code], body: { error: answer.refusal } };
@@ -170,12 +170,12 @@ export class Gateway {
   }
 
   /** Fails only if the gateway can serve nobody. It ignores logins, because the next caller may use other brokers. */
-  #readiness(): Result<Answer> {
+  #readiness(): Result<GatewayAnswer> {
     const refusal = this.#ports.clients.stopping?.refusal ?? this.#callers.distrust;
     return refusal === null ? accepted({ status: 200, body: { ok: true } }) : { ok: false, refusal };
   }
 
-  #health(): Result<Answer> {
+  #health(): Result<GatewayAnswer> {
     const ready = this.#readiness();
     const { refusal } = this.#ports.brokers;
     return ready.ok && refusal !== null ? { ok: false, refusal } : ready;
@@ -256,10 +256,10 @@ export class Gateway {
 
   async #answer(
     operation: Operation,
-    caller: Caller,
+    caller: GatewayCaller,
     request: FastifyRequest,
     reply: FastifyReply,
-  ): Promise<Result<Answer>> {
+  ): Promise<Result<GatewayAnswer>> {
     const admittedMs = performance.now();
     const body = await this.#bodyOf(request, reply, {
       budget: this.#tokenBudgets.of(caller.token),
@@ -285,7 +285,7 @@ export class Gateway {
 
   #audit(
     { ip: address, method: operation, routeOptions, params }: FastifyRequest,
-    caller: Caller | null,
+    caller: GatewayCaller | null,
     outcome: AuditEntry['outcome'],
   ): void {
     this.#options.audit({

@@ -39,7 +39,7 @@ const lost = (): Error =>
   Object.assign(new Error('The gateway has lost the message.'), { name: 'AbortError' });
 const expiry = (): Error => new Error('The caller did not answer within its lease.');
 
-export class Subscription {
+export class GatewaySubscription {
   readonly tagExpression: string;
   readonly sessionId: string;
   readonly token: string;

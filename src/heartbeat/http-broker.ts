@@ -18,7 +18,7 @@ import type { ControlAction, ControlOutcome } from '../core/promotion/control.ts
 import { UNTRUNCATED } from '../core/promotion/truncation.ts';
 import {
   fencedAt,
-  type GroupView,
+  type HeartbeatGroupView,
   leaseOf,
   type OrderAction,
   type OrderedState,
@@ -136,7 +136,7 @@ type Held = {
 type BrokerContext = {
   readonly nowMs: () => number;
   readonly timers: TimerPort;
-  readonly group: () => GroupView;
+  readonly group: () => HeartbeatGroupView;
 };
 
 export class HttpBroker {

@@ -11,7 +11,12 @@ import type { ClockPort, DriverPort, TimerPort } from '../core/node/ports.ts';
 import { type Epoch, epoch, type GroupKey, type ReplicaId } from '../core/primitives/identifiers.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
-import type { ControlOutcome, ControlRequest, ControlResult, Inspection } from '../core/promotion/control.ts';
+import type {
+  ControlOutcome,
+  ControlRequest,
+  ControlResult,
+  ServerInspection,
+} from '../core/promotion/control.ts';
 import { asUntruncated, hasTruncated } from '../core/promotion/truncation.ts';
 import { HttpBroker } from './http-broker.ts';
 import type { CommittedGroup } from './orders.ts';
@@ -309,7 +314,7 @@ const superseded = (term: number): ControlOutcome => ({
 });
 
 /** An inspection from the broker's own report, because pollux never connects to such a broker. */
-const inspectionOf = (report: ServerReport): Inspection => ({
+const inspectionOf = (report: ServerReport): ServerInspection => ({
   report,
   version: 'registers itself',
   configFile: null,

@@ -21,7 +21,7 @@ export type OrderedState = Omit<HeartbeatOrders, 'orders' | 'nextHeartbeatMs' | 
 export type CommittedGroup = Pick<BrokerGroup, 'reigns' | 'syncSets' | 'timeFenceSeconds' | 'detectionMs'>;
 
 /** What this node knows of a broker's group. */
-export type GroupView = {
+export type HeartbeatGroupView = {
   /** Highest known epoch of the group. */
   readonly epoch: Epoch;
   /** Null while the group is being declared. */
@@ -31,7 +31,7 @@ export type GroupView = {
   readonly reportOf: (replica: ReplicaId) => ServerReport | null;
 };
 
-type OrderContext = GroupView & {
+type OrderContext = HeartbeatGroupView & {
   /** The last orders that this node gave the broker; null if it gave none. */
   readonly current: OrderedState | null;
   readonly heartbeat: Heartbeat;
@@ -48,14 +48,14 @@ export const fencedAt = (epoch: Epoch): OrderedState => ({
 });
 
 /** The group's time fence, but at least its detection time, so that the lease outlasts a held heartbeat. */
-export const leaseOf = ({ committed }: GroupView): number | null =>
+export const leaseOf = ({ committed }: HeartbeatGroupView): number | null =>
   committed === null || committed.timeFenceSeconds === 0
     ? null
     : Math.max(committed.timeFenceSeconds * 1_000, committed.detectionMs);
 
 /** The rule of the granted sync set. Replicas that only catch up are accepted too, but do not count. */
 function ruleOf(
-  { committed }: GroupView,
+  { committed }: HeartbeatGroupView,
   accepted: readonly ReplicaId[],
   producer: ProducerGrant | null,
 ): OrderedState['acknowledge'] {
@@ -65,7 +65,7 @@ function ruleOf(
   return { count: acknowledgingCount(set), from };
 }
 
-function slaveOf(group: GroupView, address: string): OrderedState | null {
+function slaveOf(group: HeartbeatGroupView, address: string): OrderedState | null {
   const replica = group.replicaAt(address);
   if (replica === null) return null;
   const epochs = group.committed?.reigns ?? [];
@@ -78,7 +78,7 @@ function slaveOf(group: GroupView, address: string): OrderedState | null {
 }
 
 /** The broker's reported role in the form of orders, for a broker that has no orders from this node. */
-export function stateReported(group: GroupView, { role, follows }: ServerReport): OrderedState {
+export function stateReported(group: HeartbeatGroupView, { role, follows }: ServerReport): OrderedState {
   if (role === 'master') return { ...fencedAt(group.epoch), role };
   return (follows && slaveOf(group, follows.address)) ?? fencedAt(group.epoch);
 }

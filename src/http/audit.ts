@@ -6,7 +6,7 @@ import { type Actor, type AuditedAction, auditedName, auditedPath } from '../cor
 import type { Permission } from '../core/access/roles.ts';
 import { mayHaveTakenEffect, type Refusal } from '../core/primitives/refusal.ts';
 import { DEAD_LETTERS_PER_REQUEST } from '../core/streams/dead-letters.ts';
-import type { Caller, Outcome } from './endpoint.ts';
+import type { Caller, EndpointOutcome } from './endpoint.ts';
 import { parseQueryText } from './routes.ts';
 import { isPlanRequest } from './scopes.ts';
 import { valueAt } from './targets.ts';
@@ -120,7 +120,7 @@ export function contentsShown(
 export function auditedOutcome(
   name: EndpointName,
   body: unknown,
-  outcome: Outcome<unknown>,
+  outcome: EndpointOutcome<unknown>,
 ): AuditedOutcome | null {
   if (isPlanRequest(name, body)) return null;
   const { permission, changes } = ENDPOINTS[name];

@@ -30,7 +30,7 @@ import { actorOf } from './audit.ts';
 import { type AccessSettings, type Caller, type HttpListenerPorts, OPEN_ACCESS } from './endpoint.ts';
 import { grantOfUser, isFromOtherSite, userOf } from './login-proxy.ts';
 import { checkFields, checkScope, checkSession, isPlanRequest } from './scopes.ts';
-import { type Target, targetOf, type UnparsedRequest } from './targets.ts';
+import { type TargetTopic, targetOf, type UnparsedRequest } from './targets.ts';
 
 const BEARER = new RegExp(`^Bearer +(\\S{1,${LIMITS.tokenCharacters}})$`, 'i');
 
@@ -171,7 +171,7 @@ export class Authorization {
     permission: Permission,
     caller: Caller | null,
     request: RequestHead & UnparsedRequest,
-    target: Target,
+    target: TargetTopic,
   ): Result<null> {
     const proven = permission === 'join' ? checkSession(request, this.#access) : ADMITTED;
     const isOpen = this.isOpen(permission);

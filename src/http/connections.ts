@@ -8,7 +8,7 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import { createServer as createTcpServer, type Socket, type Server as TcpServer } from 'node:net';
 import { LIMITS } from '../core/primitives/limits.ts';
-import type { Account, ListenerGuard, Meter } from '../net/inbound/budget.ts';
+import type { Account, ConnectionMeter, ListenerGuard } from '../net/inbound/budget.ts';
 import { Entrance } from '../net/inbound/entrance.ts';
 import type { ListenerTls } from '../net/inbound/handshaker.ts';
 import { CONNECTION_LIMITS } from '../net/inbound/limits.ts';
@@ -89,7 +89,7 @@ export class HttpConnections {
     socket.destroy();
   }
 
-  #serve(socket: Socket, account: Account): Meter {
+  #serve(socket: Socket, account: Account): ConnectionMeter {
     const usage: Usage = { parsedBytes: 0, bodyBytes: 0, pipelined: 0 };
     this.#clients.set(socket, { account, usage });
     this.#attachParser(socket);

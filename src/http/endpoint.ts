@@ -129,7 +129,7 @@ export type HttpListenerPorts = {
  * A handler's result. `lookedOnly` is set if the request only asked for a plan. Nothing was changed, so the status is
  * 200 and not the endpoint's `successStatus`. `audited` is set where the audit log cannot tell the outcome by itself.
  */
-export type Outcome<Answer> =
+export type EndpointOutcome<Answer> =
   | {
       readonly ok: true;
       readonly value: Answer;
@@ -167,7 +167,7 @@ type Call<Parameters, Query, Body> = {
 
 export type ServedEndpoint = {
   readonly endpoint: Endpoint;
-  run(raw: RawCall, ports: HttpListenerPorts): Promise<Outcome<unknown>>;
+  run(raw: RawCall, ports: HttpListenerPorts): Promise<EndpointOutcome<unknown>>;
 };
 
 type Shape<Parameters extends z.ZodType, Query extends z.ZodType, Body, Answer extends z.ZodType> = Omit<
@@ -182,7 +182,7 @@ type Shape<Parameters extends z.ZodType, Query extends z.ZodType, Body, Answer e
 
 type Handler<Parameters, Query, Body, Answer> = (
   call: Call<Parameters, Query, Body>,
-) => Outcome<Answer> | Promise<Outcome<Answer>>;
+) => EndpointOutcome<Answer> | Promise<EndpointOutcome<Answer>>;
 
 /** Serves an endpoint without a body. */
 export function serve<Parameters extends z.ZodType, Query extends z.ZodType, Answer extends z.ZodType>(

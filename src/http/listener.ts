@@ -28,10 +28,10 @@ import { HttpConnections, listenOnRestOfLocalhost } from './connections.ts';
 import { registerConsole } from './console-files.ts';
 import {
   checkNotReplaced,
+  type EndpointOutcome,
   type HttpListenerPorts,
   type MetricsPage,
   type NamedFile,
-  type Outcome,
   parsePart,
   type ServedEndpoint,
   serve,
@@ -264,13 +264,13 @@ function registerEndpoints(
   pulse: Pulse,
   authorization: Authorization,
 ): void {
-  const requests = new InFlight(LIMITS.requestsInFlight, 'requests');
-  const largeAnswers = new InFlight(LIMITS.requestsInFlight, 'requests for lists');
-  const plans = new InFlight(LIMITS.plansAtOnce, 'plans');
-  const heartbeats = new InFlight(LIMITS.heartbeatsHeld, 'heartbeats');
-  const tails = new InFlight(LIMITS.tailsReadAtOnce, 'readings of kept tails');
-  const reports = new InFlight(SESSION_LIMITS.forwards, 'reports of clients');
-  const lists = new InFlight(SESSION_LIMITS.listsAtOnce, 'lists of clients');
+  const requests = new InFlightRequests(LIMITS.requestsInFlight, 'requests');
+  const largeAnswers = new InFlightRequests(LIMITS.requestsInFlight, 'requests for lists');
+  const plans = new InFlightRequests(LIMITS.plansAtOnce, 'plans');
+  const heartbeats = new InFlightRequests(LIMITS.heartbeatsHeld, 'heartbeats');
+  const tails = new InFlightRequests(LIMITS.tailsReadAtOnce, 'readings of kept tails');
+  const reports = new InFlightRequests(SESSION_LIMITS.forwards, 'reports of clients');
+  const lists = new InFlightRequests(SESSION_LIMITS.listsAtOnce, 'lists of clients');
   const ofTheirOwn = new Map([
     ['heartbeat', heartbeats],
     ['tailGet', tails],
@@ -281,7 +281,7 @@ function registerEndpoints(
     ['allocationPlan', plans],
     ['drillPlan', plans],
     ['rotationPlan', plans],
-    ['pulseGroups', new InFlight(PULSE_LIMITS.searchesAtOnce, 'searches of groups')],
+    ['pulseGroups', new InFlightRequests(PULSE_LIMITS.searchesAtOnce, 'searches of groups')],
   ]);
   const pulseGroups = serve(ENDPOINTS.pulseGroups, async ({ query }) => accepted(await pulse.search(query)));
   for (const [name, served] of [...SERVED_ENDPOINTS, ['pulseGroups', pulseGroups] as const]) {
@@ -296,7 +296,7 @@ function registerEndpoint(
   server: FastifyInstance,
   ports: HttpListenerPorts,
   { name, endpoint, run }: ServedEndpoint & { readonly name: EndpointName },
-  inFlight: InFlight,
+  inFlight: InFlightRequests,
   authorization: Authorization,
 ): void {
   const build = builderOf(endpoint, ports);
@@ -339,9 +339,9 @@ function registerEndpoint(
 
 const CLIENT_LEFT = refused('timedOut', 'The client left before its turn.');
 
-type Answering = () => Promise<Outcome<unknown>>;
+type Answering = () => Promise<EndpointOutcome<unknown>>;
 
-async function encodedAnswer(answer: Answering): Promise<Outcome<Buffer>> {
+async function encodedAnswer(answer: Answering): Promise<EndpointOutcome<Buffer>> {
   const outcome = await answer();
   return outcome.ok ? accepted(await inSlices(encodeAnswer(Object(outcome.value)))) : outcome;
 }
@@ -350,10 +350,12 @@ async function encodedAnswer(answer: Answering): Promise<Outcome<Buffer>> {
 function builderOf(
   endpoint: Endpoint,
   ports: HttpListenerPorts,
-): (answer: Answering, client: Socket, query: object) => Promise<Outcome<unknown>> {
+): (answer: Answering, client: Socket, query: object) => Promise<EndpointOutcome<unknown>> {
   if (!LARGE_ANSWERS.has(endpoint)) return (answer) => answer();
   const inTurn = oneAtATime();
-  const share = sharedAnswer<Outcome<Buffer>>(ports, (outcome) => (outcome.ok ? outcome.value.length : 0));
+  const share = sharedAnswer<EndpointOutcome<Buffer>>(ports, (outcome) =>
+    outcome.ok ? outcome.value.length : 0,
+  );
   // A request for the status with a query is refused, so it must not share an answer.
   return (answer, client, query) =>
     endpoint === ENDPOINTS.status && Object.keys(query).length === 0
@@ -380,7 +382,7 @@ const refuseUnwantedBody = (endpoint: Endpoint, body: unknown): Refusal | null =
     : null;
 
 /** Limits requests that are under way. Further ones are refused at once instead of queued. */
-export class InFlight {
+export class InFlightRequests {
   readonly #limit: number;
   readonly #what: string;
   #count = 0;
@@ -422,7 +424,7 @@ function acceptJsonBodiesOnly(server: FastifyInstance): void {
 
 /** The only route that takes a form. Any web page can have a browser send one, so requests of browsers are refused. */
 function registerServiceHeartbeats(server: FastifyInstance, ports: HttpListenerPorts): void {
-  const inFlight = new InFlight(LIMITS.requestsInFlight, 'heartbeats of services');
+  const inFlight = new InFlightRequests(LIMITS.requestsInFlight, 'heartbeats of services');
   void server.register(async (scope) => {
     scope.addContentTypeParser(
       'application/x-www-form-urlencoded',
@@ -465,7 +467,7 @@ function registerOperationalPages(
     const readiness = readinessOf(ports);
     return reply.code(readiness.ready ? 200 : 503).send(readiness);
   });
-  const scrapes = new InFlight(LIMITS.requestsInFlight, 'scrapes');
+  const scrapes = new InFlightRequests(LIMITS.requestsInFlight, 'scrapes');
   const share = sharedAnswer<MetricsPage>(ports, ({ bytes }) => bytes.length);
   server.get('/metrics', guardedBy(authorization, HTTP_PAGES['/metrics']), async (_request, reply) => {
     const page = await scrapes.run(async () => accepted(await share(ports.metrics)));

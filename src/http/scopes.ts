@@ -28,7 +28,7 @@ import { type AccessSettings, type Caller, parsePart } from './endpoint.ts';
 import { brokerSetsOf } from './endpoints/rocketmq-groups.ts';
 import { FieldList } from './field-list.ts';
 import { GROUP_OPERATOR_FIELDS, SCOPED_FIELDS } from './scope-fields.ts';
-import { type Target, targetOf, textAt, type UnparsedRequest, valueAt } from './targets.ts';
+import { type TargetTopic, targetOf, textAt, type UnparsedRequest, valueAt } from './targets.ts';
 
 /** Whether the request only asks for a plan. An allocation is a preview unless it could be the poll of a consumer. */
 export const isPlanRequest = (name: EndpointName, body: unknown): boolean =>
@@ -37,7 +37,7 @@ export const isPlanRequest = (name: EndpointName, body: unknown): boolean =>
     : valueAt(body, 'plan') === true;
 
 type Question = UnparsedRequest &
-  Target & {
+  TargetTopic & {
     readonly scope: readonly string[];
     readonly state: MetadataState;
   };
@@ -190,7 +190,7 @@ export function checkScope(
   { token, grant }: Caller,
   { parameters, query, body }: UnparsedRequest,
   state: MetadataState,
-  target: Target = targetOf(name, { parameters, query, body }, state),
+  target: TargetTopic = targetOf(name, { parameters, query, body }, state),
 ): Result<null> {
   if (PERMISSIONS[permission].isScoped !== true) return accepted(null);
   // The scope `*` stands for all applications, and a system topic belongs to none.

@@ -29,7 +29,7 @@ export function textAt(value: unknown, ...path: readonly string[]): string {
  * The cluster and the topic that a request is about. Groups and applications need not be resolved, because
  * `cluster/name` identifies them unambiguously.
  */
-export type Target = {
+export type TargetTopic = {
   readonly cluster: string;
   /** Empty if the request names no topic. */
   readonly topicName: string;
@@ -50,7 +50,7 @@ export function targetOf(
   name: EndpointName,
   { parameters, query, body }: UnparsedRequest,
   state: MetadataState,
-): Target {
+): TargetTopic {
   const cluster = textAt(query, 'cluster') || DEFAULT_CLUSTER;
   const topicName = textAt(name === 'topicNearSet' ? body : parameters, 'topic');
   if (topicName === '') return { cluster, topicName, topic: null };

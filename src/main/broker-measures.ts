@@ -6,8 +6,8 @@ import type { Observation, ReplicaRef } from '../core/detection/evidence.ts';
 import type { DriverPort } from '../core/node/ports.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { findGroup, findReplica } from '../core/state/queries.ts';
-import type { BrokerKind, MetadataState } from '../core/state/state.ts';
-import type { NodeMetrics as Measures } from '../platform/metrics.ts';
+import type { BrokerGroupKind, MetadataState } from '../core/state/state.ts';
+import type { MetricsRegistry } from '../platform/metrics.ts';
 
 export type BrokerMeasures = {
   observed(observation: Observation): void;
@@ -16,9 +16,9 @@ export type BrokerMeasures = {
 };
 
 export const measuredDrivers = (
-  drivers: ReadonlyMap<BrokerKind, DriverPort>,
+  drivers: ReadonlyMap<BrokerGroupKind, DriverPort>,
   observed: (observation: Observation) => void,
-): ReadonlyMap<BrokerKind, DriverPort> =>
+): ReadonlyMap<BrokerGroupKind, DriverPort> =>
   new Map([...drivers].map(([kind, driver]) => [kind, measured(driver, observed)]));
 
 /** Wraps the driver, and measures the results of its probes. */
@@ -42,7 +42,7 @@ function measured(driver: DriverPort, observed: (observation: Observation) => vo
 
 const FAILURES = ['refused', 'silent', 'disconnected', 'answeredError'] as const;
 
-export function brokerMeasures(measures: Measures, vantage: () => string): BrokerMeasures {
+export function brokerMeasures(measures: MetricsRegistry, vantage: () => string): BrokerMeasures {
   const seen = new Map<string, { readonly ref: ReplicaRef; readonly vantage: string; syncing: boolean }>();
   const labelsOf = ({ ref, vantage: node }: { readonly ref: ReplicaRef; readonly vantage: string }) => ({
     group: ref.group,

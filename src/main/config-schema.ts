@@ -516,4 +516,4 @@ export function hostAndPort(address: string): { readonly host: string; readonly 
 export type BrokerAccessSection = z.infer<typeof brokerAccess>;
 export type ClientTlsSection = z.infer<typeof brokerTls>;
 export type CertificateFiles = Pick<ClientTlsSection, 'caFile' | 'certificateFile' | 'keyFile'>;
-export type SecretSource = z.infer<typeof secret>;
+export type SecretSetting = z.infer<typeof secret>;

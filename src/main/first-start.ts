@@ -38,13 +38,13 @@ import {
   type FirstStart,
   JoinGate,
   type JoiningNode,
+  type JoinVerdict,
   LOOK_INTERVAL_MS,
   type PeerSeen,
-  type Verdict,
 } from './join-gate.ts';
 
 /** `founds`: there is no tier yet. `admitted`: there is one, and this node may take part. */
-export type Admission = Verdict | { readonly kind: 'founds' } | { readonly kind: 'cancelled' };
+export type NodeAdmission = JoinVerdict | { readonly kind: 'founds' } | { readonly kind: 'cancelled' };
 
 export type FirstStartPorts = JoiningNode & {
   /**
@@ -66,12 +66,12 @@ export type FirstStartPorts = JoiningNode & {
  * earlier.
  */
 export function awaitAdmission(ports: FirstStartPorts): {
-  readonly admission: Promise<Admission>;
+  readonly admission: Promise<NodeAdmission>;
   cancel(): void;
 } {
   const { dataDirectory, hasTakenPart, transport, nowMs, logger } = ports;
-  let settle: (admission: Admission) => void = () => undefined;
-  const admission = new Promise<Admission>((resolve) => {
+  let settle: (admission: NodeAdmission) => void = () => undefined;
+  const admission = new Promise<NodeAdmission>((resolve) => {
     settle = resolve;
   });
   const gate = new JoinGate(ports, dataDirectory, randomInt(1, 2 ** 40));
@@ -87,7 +87,7 @@ export function awaitAdmission(ports: FirstStartPorts): {
     else if (ask !== null) for (const peer of peers.keys()) transport.send(peer, ask);
   };
   const timer = setInterval(look, LOOK_INTERVAL_MS);
-  const end = (how: Admission): void => {
+  const end = (how: NodeAdmission): void => {
     clearInterval(timer);
     settle(how);
   };

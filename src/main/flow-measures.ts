@@ -3,7 +3,7 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 import type { NodeApi } from '../core/node/node-api.ts';
 import type { ClockPort } from '../core/node/ports.ts';
 import type { FlowRow } from '../core/topics/flows/views.ts';
-import type { NodeMetrics as Measures } from '../platform/metrics.ts';
+import type { MetricsRegistry } from '../platform/metrics.ts';
 import type { GovernancePort } from '../worker/governance-port.ts';
 
 const FLOW_METRIC_LIMITS = {
@@ -30,7 +30,7 @@ type Sources = {
   readonly governance?: () => Pick<GovernancePort, 'view'>;
 };
 
-function setFlow(measures: Measures, flow: FlowRow): void {
+function setFlow(measures: MetricsRegistry, flow: FlowRow): void {
   const { cluster, application, owner, topic, consumerGroup, cause } = flow;
   if (application === null) return;
   const labels = {
@@ -48,7 +48,7 @@ function setFlow(measures: Measures, flow: FlowRow): void {
 
 /** Returns the function that a scrape calls to bring the metrics of flows up to date. */
 export function flowMeasures(
-  measures: Measures,
+  measures: MetricsRegistry,
   { nodeApi, clock, governance }: Sources,
 ): () => Promise<void> {
   let asked = { atMs: Number.NEGATIVE_INFINITY, isDone: true, answered: Promise.resolve() };

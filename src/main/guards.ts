@@ -15,7 +15,7 @@ import { CONNECTION_LIMITS } from '../net/inbound/limits.ts';
 import { RequestRates } from '../net/inbound/rates.ts';
 import { createLogThrottle } from '../platform/log-throttle.ts';
 import type { Logger } from '../platform/logger.ts';
-import type { NodeMetrics as Measures } from '../platform/metrics.ts';
+import type { MetricsRegistry } from '../platform/metrics.ts';
 import type { PeerGuard } from '../platform/peers/acceptor.ts';
 import { type DialGuard, WITHHELD_REASONS } from '../rocketmq/client/broker-client.ts';
 import type { Configuration } from './config.ts';
@@ -53,7 +53,7 @@ type GuardsPorts = {
   readonly state: () => Pick<MetadataState, 'groups'>;
 };
 
-export class Guards {
+export class ListenerGuards {
   readonly #configuration: Configuration;
   readonly #ports: GuardsPorts;
   readonly #descriptorLimit = readDescriptorLimit();
@@ -190,7 +190,7 @@ export class Guards {
   }
 
   /** Sets the listeners' metrics. Counters are exported from 0, so that Prometheus sees their first increase. */
-  show(measures: Measures): void {
+  show(measures: MetricsRegistry): void {
     const total = (key: string): number => this.#totals.get(key) ?? 0;
     for (const [listener, { connections, bytes }] of this.#budgets) {
       measures.set('pollux_listener_connections', { listener }, connections);

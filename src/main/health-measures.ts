@@ -20,7 +20,7 @@ import { type Steps, VALUE_WORK_BYTES } from '../core/primitives/steps.ts';
 import { pushTo } from '../core/routing/allocate.ts';
 import { acknowledgingCount } from '../core/state/queries.ts';
 import type { BrokerGroup } from '../core/state/state.ts';
-import type { NodeMetrics as Measures } from '../platform/metrics.ts';
+import type { MetricsRegistry } from '../platform/metrics.ts';
 import { LARGE_STEP } from '../platform/turns.ts';
 
 const HEALTH_VALUES = { ok: 0, warning: 1, critical: 2 } as const;
@@ -32,7 +32,7 @@ const WRITE_GAUGES = [
 ] as const;
 
 export function* setHealth(
-  measures: Measures,
+  measures: MetricsRegistry,
   nodeApi: NodeApi,
   nodeAlerts: readonly Alert[],
   wallMs: number,
@@ -52,7 +52,7 @@ export function* setHealth(
 }
 
 function* setAlerts(
-  measures: Measures,
+  measures: MetricsRegistry,
   alerts: readonly Alert[],
   ownerOf: ReturnType<typeof ownerOfAlerts>,
 ): Steps<void> {
@@ -106,7 +106,7 @@ function* setAlerts(
   }
 }
 
-function setAlertTexts(measures: Measures, alerts: readonly Alert[]): void {
+function setAlertTexts(measures: MetricsRegistry, alerts: readonly Alert[]): void {
   measures.clear('pollux_alert_info');
   for (const name of new Set(alerts.map((alert) => alert.name))) {
     const impact = impactOf(name);
@@ -117,7 +117,7 @@ function setAlertTexts(measures: Measures, alerts: readonly Alert[]): void {
 }
 
 /** Sets `pollux_alerts` and `pollux_node_alerts`, the older metrics that are kept beside `pollux_alert`. */
-function setReleasedAlerts(measures: Measures, nodeApi: NodeApi, alerts: readonly Alert[]): void {
+function setReleasedAlerts(measures: MetricsRegistry, nodeApi: NodeApi, alerts: readonly Alert[]): void {
   // Only the leader counts, so that a sum over the nodes is right.
   const counted = nodeApi.status().role === 'leader' ? alerts.filter(isTrouble) : [];
   for (const code of ALERT_CODES)
@@ -156,7 +156,7 @@ function isBlocked(group: BrokerGroup, servers: readonly ServerHealth[]): boolea
  * replicated state, because the state cannot change without a majority.
  */
 function* setWrites(
-  measures: Measures,
+  measures: MetricsRegistry,
   nodeApi: NodeApi,
   servers: readonly ServerHealth[],
   alerts: readonly Alert[],

@@ -6,7 +6,7 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 import type { NodeApi } from '../core/node/node-api.ts';
 import type { TopicMeasures } from '../core/topics/flows/views.ts';
 import type { GroupHealth, InspectionView } from '../core/topics/inspection/views.ts';
-import type { NodeMetrics as Measures } from '../platform/metrics.ts';
+import type { MetricsRegistry } from '../platform/metrics.ts';
 import type { GovernancePort } from '../worker/governance-port.ts';
 
 const INSPECTION_METRIC_LIMITS = {
@@ -29,7 +29,7 @@ type Sources = {
   readonly governance?: () => Pick<GovernancePort, 'view'>;
 };
 
-function setGroup(measures: Measures, health: GroupHealth): void {
+function setGroup(measures: MetricsRegistry, health: GroupHealth): void {
   const group = `${health.cluster}/${health.group}`;
   for (const { idc, light, tookMs } of health.probes) {
     if (light !== 'unknown')
@@ -43,7 +43,7 @@ function setGroup(measures: Measures, health: GroupHealth): void {
   }
 }
 
-function setBrokers(measures: Measures, view: InspectionView | null): void {
+function setBrokers(measures: MetricsRegistry, view: InspectionView | null): void {
   measures.clear('pollux_inspection_probe_success');
   measures.clear('pollux_inspection_probe_seconds');
   measures.clear('pollux_cluster_written_per_second');
@@ -54,7 +54,7 @@ function setBrokers(measures: Measures, view: InspectionView | null): void {
       measures.set('pollux_cluster_written_per_second', { broker_cluster: cluster }, written.perSecond);
 }
 
-function setTopics(measures: Measures, view: TopicMeasures | null): void {
+function setTopics(measures: MetricsRegistry, view: TopicMeasures | null): void {
   measures.clear('pollux_topic_written_per_second');
   measures.set('pollux_topics_left_off', {}, view?.leftOff ?? 0);
   for (const { cluster, topic, writtenPerSecond } of view?.topics ?? [])
@@ -63,7 +63,10 @@ function setTopics(measures: Measures, view: TopicMeasures | null): void {
 }
 
 /** A figure that is not known has no series, because a forecast would take 0 for a measurement. */
-export async function setInspection(measures: Measures, { nodeApi, governance }: Sources): Promise<void> {
+export async function setInspection(
+  measures: MetricsRegistry,
+  { nodeApi, governance }: Sources,
+): Promise<void> {
   const state = nodeApi.state();
   // A question would start the worker, which a tier of caches does not need.
   const isDue = nodeApi.status().role === 'leader' && state.topics.size + state.namedSets.size > 0;

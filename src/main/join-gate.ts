@@ -73,7 +73,7 @@ export const lostDiskMessage = (node: NodeName, dataDirectory: string): string =
   'the others run. Never use the former directory again. The other nodes go on without it.';
 
 /** `at` is the entry that admitted the node. */
-export type Verdict =
+export type JoinVerdict =
   | { readonly kind: 'admitted'; readonly at: SnapshotMeta }
   | { readonly kind: 'refused'; readonly message: string };
 
@@ -81,7 +81,7 @@ export type Verdict =
  * The gate's decision, and the request to join if one is due. `ask` is sent to every peer, because the leader is not
  * known yet. The followers refuse it.
  */
-export type Look = { readonly judgement: FirstStart; readonly ask: PeerMessage | null };
+export type JoinDecision = { readonly judgement: FirstStart; readonly ask: PeerMessage | null };
 
 export class JoinGate {
   readonly #joining: JoiningNode;
@@ -97,7 +97,7 @@ export class JoinGate {
     this.#forwardId = forwardId;
   }
 
-  look(peers: ReadonlyMap<NodeName, PeerSeen>, nowMs: number): Look {
+  look(peers: ReadonlyMap<NodeName, PeerSeen>, nowMs: number): JoinDecision {
     this.#majoritySinceMs = isMajority(peers) ? (this.#majoritySinceMs ?? nowMs) : null;
     const majorityForMs = this.#majoritySinceMs === null ? null : nowMs - this.#majoritySinceMs;
     const { isReplacement = false, onlyJoins = false } = this.#joining;
@@ -109,7 +109,7 @@ export class JoinGate {
   }
 
   /** Returns null unless the message is a final answer to the request to join. */
-  heard(message: PeerMessage): Verdict | null {
+  heard(message: PeerMessage): JoinVerdict | null {
     if (message.kind !== 'forwardReply' || message.forwardId !== this.#forwardId) return null;
     const { reply } = message;
     if (reply.ok) {

@@ -26,7 +26,7 @@ import type { Configuration } from './config.ts';
 import { listenFailureText } from './config-check.ts';
 import { hostAndPort } from './config-schema.ts';
 import { consoleSettingsOf } from './console-settings.ts';
-import { type Guards, REPEATED_WARNING_MS } from './guards.ts';
+import { type ListenerGuards, REPEATED_WARNING_MS } from './guards.ts';
 import { LateRecords } from './late-records.ts';
 import { machineFacts } from './machine-facts.ts';
 import type { NodeMetrics } from './metrics.ts';
@@ -91,7 +91,7 @@ type ListenersPorts = {
   readonly logger: Logger;
   readonly metrics: NodeMetrics;
   readonly alerts: NodeAlerts;
-  readonly guards: Guards;
+  readonly guards: ListenerGuards;
   readonly transport: TcpTransport;
   readonly secret: SecretReader;
   readonly tails: TailArchive;

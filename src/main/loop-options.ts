@@ -6,7 +6,7 @@ import { must } from '../core/primitives/assert.ts';
 import { nodeName, siteName } from '../core/primitives/identifiers.ts';
 import type { SnapshotMeta } from '../core/raft/types.ts';
 import type { Configuration } from './config.ts';
-import type { ConfiguredNodes, Voter } from './membership.ts';
+import type { ConfiguredNodes, TierVoter } from './membership.ts';
 import type { TokenCandidate } from './operator-token.ts';
 import { clientPollMsOf } from './settings.ts';
 
@@ -34,7 +34,10 @@ export const ownEntryOf = ({ node, nodes }: Configuration): Configuration['nodes
 
 export function loopOptions(
   configuration: Configuration,
-  { voters, admission }: { readonly voters: readonly Voter[]; readonly admission: SnapshotMeta | undefined },
+  {
+    voters,
+    admission,
+  }: { readonly voters: readonly TierVoter[]; readonly admission: SnapshotMeta | undefined },
   founding: OwnFounding,
 ): NodeOptions {
   const { entriesBeforeSnapshot, ...timing } = configuration.consensus;
@@ -56,7 +59,7 @@ export function loopOptions(
 
 function coordinatorOptions(
   configuration: Configuration,
-  voters: readonly Voter[],
+  voters: readonly TierVoter[],
   founding: OwnFounding,
 ): CoordinatorOptions {
   return {

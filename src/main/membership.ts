@@ -13,10 +13,10 @@ import type { TierMember } from '../core/state/state.ts';
 import { wereChanged } from '../core/state/tier/members.ts';
 
 /** A node of a tier, and the site where it stands. */
-export type Voter = { readonly node: NodeName; readonly site: SiteName };
+export type TierVoter = { readonly node: NodeName; readonly site: SiteName };
 
 /** The nodes that a configuration file names, and which of them this one is. */
-export type ConfiguredNodes = { readonly self: NodeName; readonly nodes: readonly Voter[] };
+export type ConfiguredNodes = { readonly self: NodeName; readonly nodes: readonly TierVoter[] };
 
 /** A difference between the configuration file and the replicated list of members, about one node. */
 export type MembershipDifference =
@@ -33,7 +33,7 @@ export type Membership = {
   /** Where the voters come from: the configuration `file`, until the node has been admitted or holds a list of members. */
   readonly decidedBy: 'tier' | 'file';
   /** The voters until the log names some. An admitted node has none, because a wrong file could make it a second leader. */
-  readonly voters: readonly Voter[];
+  readonly voters: readonly TierVoter[];
   readonly differences: readonly MembershipDifference[];
 };
 
@@ -84,7 +84,7 @@ export function compareWithFile(
   return { ok: true, value: { decidedBy: 'tier', voters, differences: differencesOf(voters, nodes) } };
 }
 
-function differencesOf(members: readonly Voter[], nodes: readonly Voter[]): MembershipDifference[] {
+function differencesOf(members: readonly TierVoter[], nodes: readonly TierVoter[]): MembershipDifference[] {
   const configuredSites = new Map(nodes.map(({ node, site }) => [node, site]));
   const names = new Set(members.map(({ node }) => node));
   const ofMembers = members.flatMap(({ node, site }): MembershipDifference[] => {

@@ -5,7 +5,7 @@
 
 import type { Observation } from '../core/detection/evidence.ts';
 import type { TierEvent } from '../core/leader/effects.ts';
-import type { BrokerAnswer } from '../core/leader/rocketmq-port.ts';
+import type { RocketmqProbeAnswer } from '../core/leader/rocketmq-port.ts';
 import type { ClientFigures } from '../core/leader/session-requests.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import type { ClockPort } from '../core/node/ports.ts';
@@ -26,7 +26,7 @@ import { isNote } from '../core/state/tier/history.ts';
 import type { MetricsPage } from '../http/endpoint.ts';
 import type { OutputFigures } from '../platform/line-output.ts';
 import type { NodeLogger } from '../platform/logger.ts';
-import { createMetrics, type NodeMetrics as Measures } from '../platform/metrics.ts';
+import { createMetrics, type MetricsRegistry } from '../platform/metrics.ts';
 import type { AnswerTimes } from '../platform/peers/answer-times.ts';
 import { inSlices, LARGE_STEP } from '../platform/turns.ts';
 import type { GovernancePort } from '../worker/governance-port.ts';
@@ -59,7 +59,7 @@ function standingOf(set: BrokerSet): Standing {
  * Sets the gauges of RocketMQ's broker sets from the replicated state. The series of removed sets are
  * dropped.
  */
-export function* setBrokerSets(measures: Measures, state: MetadataState): Steps<void> {
+export function* setBrokerSets(measures: MetricsRegistry, state: MetadataState): Steps<void> {
   const { brokerSets, namedSets, registrations, topicQueues } = state;
   for (const name of GAUGES) measures.clear(name);
   const counts: Record<Standing, number> = { mastered: 0, masterless: 0, neverMastered: 0, routesOnly: 0 };
@@ -84,7 +84,7 @@ export function* setBrokerSets(measures: Measures, state: MetadataState): Steps<
 
 /** Exports how long ago each RocketMQ broker was last heard from, by this node and by the others. */
 function* setBrokerEvidence(
-  measures: Measures,
+  measures: MetricsRegistry,
   nodeApi: Pick<NodeApi, 'state' | 'brokerEvidence'>,
 ): Steps<void> {
   measures.clear('pollux_broker_evidence_age_seconds');
@@ -108,7 +108,7 @@ type BrokerSetMeasures = {
  * committed commands. `records` gives the stored elections, and `wallMs` the current time.
  */
 export function brokerSetMeasures(
-  measures: Measures,
+  measures: MetricsRegistry,
   records: () => readonly BrokerSetRecord[],
   wallMs: () => number,
 ): BrokerSetMeasures {
@@ -208,7 +208,7 @@ function phasesOf({ evidence, steps }: HistoryRecord): [phase: string, ms: numbe
 }
 
 function moveMeasures(
-  measures: Measures,
+  measures: MetricsRegistry,
   nodeApi: Pick<NodeApi, 'state' | 'status'>,
   startedWallMs: number,
 ): MoveMeasures {
@@ -261,7 +261,7 @@ export type NodeMetrics = {
   /** Records the result of one of this node's own probes. */
   observed(observation: Observation): void;
   /** Records the result of a probe of a RocketMQ broker. */
-  brokerAnswered(address: string, answer: BrokerAnswer): void;
+  brokerAnswered(address: string, answer: RocketmqProbeAnswer): void;
   published(event: TierEvent): void;
   logged(event: string, fields: Readonly<Record<string, unknown>>): void;
 };
@@ -272,7 +272,7 @@ type MetricSources = {
   readonly answerTimes?: () => ReadonlyMap<string, AnswerTimes>;
   readonly clock: ClockPort;
   readonly alerts?: Pick<NodeAlerts, 'list'>;
-  readonly guards?: { show(measures: Measures): void };
+  readonly guards?: { show(measures: MetricsRegistry): void };
   readonly governance?: () => GovernancePort;
   readonly stateBytes?: () => ShareBytes;
   readonly logger?: Pick<NodeLogger, 'figures'>;
@@ -282,7 +282,7 @@ type MetricSources = {
  * Starts rare counters at 0. Prometheus sees no increase in a series that begins at 1, and would miss the
  * first failover.
  */
-function showRareEvents(measures: Measures): void {
+function showRareEvents(measures: MetricsRegistry): void {
   for (const reason of ['masterLost', 'masterRestarted', 'switchover', 'operatorFailover'])
     measures.add('pollux_moves_total', { reason, outcome: 'completed' }, 0);
   for (const reason of ['masterLost', 'masterBack', 'operator', 'drill'])
@@ -338,7 +338,7 @@ export function nodeMetrics(sources: MetricSources): NodeMetrics {
 
 /** Sets the gauges whose cost grows with the state. This runs on Raft's thread, so it yields often. */
 function* setLargeGauges(
-  measures: Measures,
+  measures: MetricsRegistry,
   { nodeApi, clock, alerts }: MetricSources,
   ofServers: readonly { keepOnly(state: MetadataState): void }[],
 ): Steps<void> {
@@ -355,7 +355,7 @@ function* setLargeGauges(
   yield* setTraffic(measures, nodeApi);
 }
 
-function setClients(measures: Measures, figures: ClientFigures): void {
+function setClients(measures: MetricsRegistry, figures: ClientFigures): void {
   for (const [role, count] of Object.entries(figures.clients))
     measures.set('pollux_clients', { role }, count);
   for (const [state, count] of Object.entries(figures.queues))
@@ -368,12 +368,12 @@ function setClients(measures: Measures, figures: ClientFigures): void {
   measures.setTotal('pollux_consumer_queue_moves_total', {}, figures.movedQueues);
 }
 
-function setLogger(measures: Measures, { waitingBytes, droppedLines }: OutputFigures): void {
+function setLogger(measures: MetricsRegistry, { waitingBytes, droppedLines }: OutputFigures): void {
   measures.set('pollux_logger_waiting_bytes', {}, waitingBytes);
   measures.setTotal('pollux_logger_dropped_lines_total', {}, droppedLines);
 }
 
-function setConsensus(measures: Measures, nodeApi: NodeApi): void {
+function setConsensus(measures: MetricsRegistry, nodeApi: NodeApi): void {
   const { role, term, commitIndex, appliedIndex, lastIndex, snapshotIndex } = nodeApi.status();
   measures.set('pollux_node_leader', {}, role === 'leader' ? 1 : 0);
   measures.set('pollux_node_current', {}, nodeApi.isCurrent() ? 1 : 0);
@@ -400,7 +400,7 @@ function countsOf<Kind extends string>(
   return Object.entries<number>(counts);
 }
 
-function setState(measures: Measures, nodeApi: NodeApi): void {
+function setState(measures: MetricsRegistry, nodeApi: NodeApi): void {
   const { groups, topics, joined, stops, history } = nodeApi.state();
   measures.set('pollux_topics', {}, topics.size);
   measures.set('pollux_members_joined', {}, joined.size);
@@ -422,7 +422,7 @@ function setState(measures: Measures, nodeApi: NodeApi): void {
     measures.set('pollux_moves', { reason, outcome }, count);
 }
 
-function setBudget(measures: Measures, used: ShareBytes): void {
+function setBudget(measures: MetricsRegistry, used: ShareBytes): void {
   for (const share of STATE_SHARES) {
     measures.set('pollux_state_bytes', { share }, used[share]);
     measures.set('pollux_state_limit_bytes', { share }, LIMITS[share]);
@@ -440,7 +440,7 @@ const GROUP_GAUGES = [
 ] as const;
 
 /** Sets the gauges of each group. The series of removed groups are dropped. */
-function* setGroups(measures: Measures, state: MetadataState, wallMs: number): Steps<void> {
+function* setGroups(measures: MetricsRegistry, state: MetadataState, wallMs: number): Steps<void> {
   for (const name of GROUP_GAUGES) measures.clear(name);
   for (const group of [...state.groups.values()]) {
     yield VALUE_WORK_BYTES;
@@ -460,7 +460,7 @@ function* setGroups(measures: Measures, state: MetadataState, wallMs: number): S
   }
 }
 
-function* setEvidence(measures: Measures, nodeApi: NodeApi): Steps<void> {
+function* setEvidence(measures: MetricsRegistry, nodeApi: NodeApi): Steps<void> {
   const { node } = nodeApi.status();
   const standings = { alive: 0, suspect: 0, unknown: 0 };
   let syncing = 0;
@@ -482,7 +482,7 @@ function* setEvidence(measures: Measures, nodeApi: NodeApi): Steps<void> {
   measures.set('pollux_replicas_syncing', {}, syncing);
 }
 
-function setPeers(measures: Measures, peers: ReadonlyMap<string, PeerFigures>): void {
+function setPeers(measures: MetricsRegistry, peers: ReadonlyMap<string, PeerFigures>): void {
   for (const [peer, { connected, queuedBytes, sentMessages, droppedMessages }] of peers) {
     measures.set('pollux_peer_connected', { peer }, connected ? 1 : 0);
     measures.set('pollux_peer_queued_bytes', { peer }, queuedBytes);

@@ -16,7 +16,7 @@ import { nodeName } from '../core/primitives/identifiers.ts';
 import { assertLimits } from '../core/primitives/limits.ts';
 import { seededRandom } from '../core/primitives/seeded-random.ts';
 import type { RestoredLog } from '../core/raft/types.ts';
-import type { BrokerKind, MetadataState } from '../core/state/state.ts';
+import type { BrokerGroupKind, MetadataState } from '../core/state/state.ts';
 import { rankOf } from '../core/state/tier/succession.ts';
 import { HttpBrokers } from '../heartbeat/http-brokers.ts';
 import { BackgroundTimers } from '../platform/background-timers.ts';
@@ -35,7 +35,7 @@ import { type Configuration, ConfigurationError } from './config.ts';
 import { hostAndPort } from './config-schema.ts';
 import { watchDiskSpace } from './disk-space.ts';
 import { openGovernance, withMoveSteps } from './governance.ts';
-import { Guards } from './guards.ts';
+import { ListenerGuards } from './guards.ts';
 import { listening, openListeners } from './listeners.ts';
 import { configuredNodes, loopOptions, type OwnFounding, ownEntryOf } from './loop-options.ts';
 import { type Membership, membershipOf, otherNodesMessage } from './membership.ts';
@@ -161,7 +161,7 @@ function openBasics(configuration: Configuration, logger: NodeLogger, state: () 
   const clock = nodeClock();
   const own = { candidate: candidateOf(configuration, secret, clock.now().wallMs), ownTierId: randomUUID() };
   const tails = openTailArchive({ dataDirectory, node: self }, () => clock.now().wallMs);
-  const guards = new Guards(configuration, { clock, logger, auditLog: logger.unfiltered, state });
+  const guards = new ListenerGuards(configuration, { clock, logger, auditLog: logger.unfiltered, state });
   const tls = nodeTlsOf(configuration, logger, () => state().members.get(self)?.httpUrl);
   return { own, shared: { clock, logger, tails, guards, secret, tls } };
 }
@@ -302,7 +302,7 @@ function watchNode(
     clock,
     logger,
     guards,
-  }: { readonly clock: ClockPort; readonly logger: NodeLogger; readonly guards: Guards },
+  }: { readonly clock: ClockPort; readonly logger: NodeLogger; readonly guards: ListenerGuards },
   governance: () => GovernancePort,
 ) {
   const ports = {
@@ -354,16 +354,16 @@ function recoverAccess(
 function openBrokers(
   configuration: Configuration,
   secret: SecretReader,
-  parts: Omit<Parameters<typeof createRedisDriver>[1], 'timers'> & { readonly guards: Guards },
+  parts: Omit<Parameters<typeof createRedisDriver>[1], 'timers'> & { readonly guards: ListenerGuards },
   state: () => MetadataState,
 ): {
-  readonly drivers: ReadonlyMap<BrokerKind, DriverPort>;
+  readonly drivers: ReadonlyMap<BrokerGroupKind, DriverPort>;
   readonly heartbeats: HttpBrokers;
   readonly rocketmq: BrokerClient;
 } {
   const ports = { ...parts, timers: systemTimers };
   const heartbeats = new HttpBrokers({ ...ports, committed: (key) => state().groups.get(key) ?? null });
-  const drivers = new Map<BrokerKind, DriverPort>([['http', heartbeats]]);
+  const drivers = new Map<BrokerGroupKind, DriverPort>([['http', heartbeats]]);
   const redis = redisSettingsOf(configuration, secret, parts.logger);
   // The witness stores no data of applications.
   const tails = siteKindOf(configuration, configuration.node) === 'witness' ? undefined : parts.tails;

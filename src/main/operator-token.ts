@@ -14,7 +14,7 @@ import { LIMITS } from '../core/primitives/limits.ts';
 import type { MetadataState, OperatorToken } from '../core/state/state.ts';
 import { readSecret } from '../platform/secrets.ts';
 import { type Configuration, ConfigurationError } from './config.ts';
-import type { SecretSource } from './config-schema.ts';
+import type { SecretSetting } from './config-schema.ts';
 
 export type TokenCandidate = {
   readonly plain: string;
@@ -78,7 +78,7 @@ export function configuredTokenWarning(
 }
 
 /** Reads a secret of one configuration; `what` names the setting for people. */
-export type SecretReader = (source: SecretSource, what: string) => string;
+export type SecretReader = (source: SecretSetting, what: string) => string;
 
 /**
  * Reads a secret from where the configuration names it; `what` names the setting for people. Throws ConfigurationError
@@ -86,7 +86,7 @@ export type SecretReader = (source: SecretSource, what: string) => string;
  */
 export function secretOf(
   configuration: Configuration,
-  source: SecretSource,
+  source: SecretSetting,
   what: string,
   warn: (text: string, kind: 'warning' | 'flaw') => void = () => undefined,
 ): string {

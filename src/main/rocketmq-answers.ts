@@ -7,12 +7,12 @@
  * as `silent` until a broker has answered at that address.
  */
 
-import { type BrokerAnswer, hasAnswered, type RocketmqPort } from '../core/leader/rocketmq-port.ts';
+import { hasAnswered, type RocketmqPort, type RocketmqProbeAnswer } from '../core/leader/rocketmq-port.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import type { TimerPort } from '../core/node/ports.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import type { MetadataState } from '../core/state/state.ts';
-import type { NodeMetrics as Measures } from '../platform/metrics.ts';
+import type { MetricsRegistry } from '../platform/metrics.ts';
 
 /** The interval between two batches of probes. */
 const PORTION_INTERVAL_MS = 1_000;
@@ -32,7 +32,7 @@ type Labels = { readonly broker_set: string; readonly broker: number; readonly v
 
 export type RocketmqAnswers = {
   /** Records the result of one of this node's probes. */
-  answered(address: string, answer: BrokerAnswer): void;
+  answered(address: string, answer: RocketmqProbeAnswer): void;
   /** Forgets brokers that are not known any more. */
   keepOnly(): void;
 };
@@ -51,7 +51,7 @@ export const measuredRocketmq = (
 });
 
 export function rocketmqAnswers(
-  measures: Measures,
+  measures: MetricsRegistry,
   nodeApi: Pick<NodeApi, 'state' | 'status'>,
 ): RocketmqAnswers {
   /** The labels of each measured broker, by address. */

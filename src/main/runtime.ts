@@ -6,7 +6,7 @@
 import type { AlertChange } from '../core/alerts/board.ts';
 import type { LogLevel, TierEvent } from '../core/leader/effects.ts';
 import type { ClientReply, ClientRequest, Heartbeat, HeartbeatOrders } from '../core/leader/requests.ts';
-import type { BrokerAnswer, RocketmqPort } from '../core/leader/rocketmq-port.ts';
+import type { RocketmqPort, RocketmqProbeAnswer } from '../core/leader/rocketmq-port.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import type { NodeFinding } from '../core/node/node-health.ts';
 import type { NodeLoop } from '../core/node/node-loop.ts';
@@ -22,7 +22,7 @@ import { unreachable } from '../core/primitives/assert.ts';
 import type { Instant } from '../core/primitives/instant.ts';
 import { type Result, refused } from '../core/primitives/refusal.ts';
 import type { ShareBytes } from '../core/state/budget.ts';
-import type { BrokerKind } from '../core/state/state.ts';
+import type { BrokerGroupKind } from '../core/state/state.ts';
 import { createStallDetector, STALL_LIMITS } from '../platform/clock.ts';
 import { freeSoon } from '../platform/garbage-collection.ts';
 
@@ -40,7 +40,7 @@ export type RuntimePorts = {
   readonly clock: ClockPort;
   readonly log: LogPort;
   readonly transport: Pick<TransportPort, 'send' | 'onMessage'>;
-  readonly drivers: ReadonlyMap<BrokerKind, DriverPort>;
+  readonly drivers: ReadonlyMap<BrokerGroupKind, DriverPort>;
   readonly heartbeats: HeartbeatReceiver;
   /** Null on a node that serves no RocketMQ brokers. Such a node treats every broker as silent. */
   readonly rocketmq: RocketmqPort | null;
@@ -362,7 +362,7 @@ export class Runtime {
 
   #askBroker({ askId, address, ask, timeoutMs }: Extract<NodeEffect, { kind: 'askBroker' }>): void {
     const { rocketmq } = this.#ports;
-    const silent: BrokerAnswer = { kind: 'silent', waitedMs: 0 };
+    const silent: RocketmqProbeAnswer = { kind: 'silent', waitedMs: 0 };
     const answer = rocketmq?.ask(address, ask, timeoutMs) ?? Promise.resolve(silent);
     answer.then(
       (value) => this.input({ kind: 'brokerAnswered', askId, answer: value }),

@@ -3,7 +3,7 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 import type { ResourceFigures, ServiceMeasures } from '../core/applications/services/figures.ts';
 import { SERVICE_LIMITS } from '../core/applications/services/limits.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
-import type { NodeMetrics as Measures } from '../platform/metrics.ts';
+import type { MetricsRegistry } from '../platform/metrics.ts';
 import type { GovernancePort } from '../worker/governance-port.ts';
 
 const SERVICE_METRIC_LIMITS = {
@@ -28,7 +28,7 @@ type Sources = {
   readonly governance?: () => Pick<GovernancePort, 'view'>;
 };
 
-function setService(measures: Measures, service: ServiceMeasures): void {
+function setService(measures: MetricsRegistry, service: ServiceMeasures): void {
   const { application, owner, readHosts, unreadHosts, resources } = service;
   measures.set('pollux_service_hosts', { application, owner, state: 'read' }, readHosts);
   measures.set('pollux_service_hosts', { application, owner, state: 'unreadable' }, unreadHosts);
@@ -38,7 +38,10 @@ function setService(measures: Measures, service: ServiceMeasures): void {
 }
 
 /** Returns the function that a scrape calls to bring the metrics of services up to date. */
-export function serviceMeasures(measures: Measures, { nodeApi, governance }: Sources): () => Promise<void> {
+export function serviceMeasures(
+  measures: MetricsRegistry,
+  { nodeApi, governance }: Sources,
+): () => Promise<void> {
   const refresh = async (): Promise<void> => {
     const isDue = nodeApi.status().role === 'leader' && nodeApi.state().applications.size > 0;
     const { resources: limit, servicesPerTurn, waitMs } = SERVICE_METRIC_LIMITS;

@@ -12,7 +12,7 @@ import { DIGEST_MARK, STEERING_SETTING } from '../core/node/node-comparison.ts';
 import type { SharedSettings } from '../core/node/ports.ts';
 import { weaknessOfSecret } from '../core/primitives/secret-strength.ts';
 import type { Configuration } from './config.ts';
-import type { BrokerAccessSection, SecretSource } from './config-schema.ts';
+import type { BrokerAccessSection, SecretSetting } from './config-schema.ts';
 import type { SecretReader } from './operator-token.ts';
 import { RECOVERY_SETTING } from './security/token-recovery.ts';
 
@@ -21,7 +21,7 @@ const NOT_SET = 'not set';
 
 /** Settings by name, for comparison between nodes. A list is hashed regardless of its order; null is not compared. */
 type Values = Readonly<Record<string, string | number | boolean | readonly unknown[] | undefined | null>>;
-type PasswordReader = (source: SecretSource | undefined) => string | undefined;
+type PasswordReader = (source: SecretSetting | undefined) => string | undefined;
 
 function redisValues({ redis, sites, nodes, node }: Configuration, password: PasswordReader): Values {
   const site = nodes.find(({ name }) => name === node)?.site;

@@ -9,7 +9,7 @@ import type { NodeApi } from '../core/node/node-api.ts';
 import { messageOf } from '../core/primitives/error-message.ts';
 import type { RestoredLog, SnapshotMeta } from '../core/raft/types.ts';
 import { isRetired } from '../core/state/tier/members.ts';
-import { type Admission, awaitAdmission, type FirstStartPorts } from './first-start.ts';
+import { awaitAdmission, type FirstStartPorts, type NodeAdmission } from './first-start.ts';
 import { hasNeverTakenPart } from './join-gate.ts';
 import {
   type ConfiguredNodes,
@@ -86,7 +86,7 @@ export function takePart(restored: RestoredLog, membership: Membership, ports: T
     });
     runtime.start(loop);
   };
-  const begin = async (admission: Admission): Promise<void> => {
+  const begin = async (admission: NodeAdmission): Promise<void> => {
     if (admission.kind === 'founds' && ports.mayFound()) start(0);
     if (admission.kind === 'refused') onFatal(admission.message);
     if (admission.kind !== 'admitted') return;

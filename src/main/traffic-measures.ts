@@ -5,7 +5,7 @@ import { sumTraffic } from '../core/detection/write-rates.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import type { GroupKey } from '../core/primitives/identifiers.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../core/primitives/steps.ts';
-import type { NodeMetrics as Measures } from '../platform/metrics.ts';
+import type { MetricsRegistry } from '../platform/metrics.ts';
 import type { AnswerTimes } from '../platform/peers/answer-times.ts';
 
 /** The window of the write rates. It is the usual time between two scrapes, so that no burst falls between them. */
@@ -23,7 +23,10 @@ const GAUGES = [
  * Sets the write rates and replication lags. One that this node cannot measure is omitted, because 0 would say that
  * nothing is written.
  */
-export function* setTraffic(measures: Measures, nodeApi: Pick<NodeApi, 'state' | 'figures'>): Steps<void> {
+export function* setTraffic(
+  measures: MetricsRegistry,
+  nodeApi: Pick<NodeApi, 'state' | 'figures'>,
+): Steps<void> {
   for (const name of GAUGES) measures.clear(name);
   const rateOf = (key: GroupKey): number | null => nodeApi.figures().bytesPerSecond(key, RATE_OVER_MS);
   for (const group of [...nodeApi.state().groups.values()]) {
@@ -48,7 +51,7 @@ export function* setTraffic(measures: Measures, nodeApi: Pick<NodeApi, 'state' |
   }
 }
 
-export function setAnswerTimes(measures: Measures, times: AnswerTimes | undefined): void {
+export function setAnswerTimes(measures: MetricsRegistry, times: AnswerTimes | undefined): void {
   measures.clear('pollux_peer_answer_seconds');
   for (const [peer, answerMs] of times ?? [])
     if (answerMs !== null) measures.set('pollux_peer_answer_seconds', { peer }, answerMs / 1_000);

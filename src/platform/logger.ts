@@ -14,10 +14,10 @@ export type Logger = {
   error(fields: object, message: string): void;
 };
 
-export type LogLevel = 'debug' | 'info' | 'warn' | 'error' | 'silent';
+export type LogThreshold = 'debug' | 'info' | 'warn' | 'error' | 'silent';
 
 export type LoggerOptions = {
-  readonly level: LogLevel;
+  readonly level: LogThreshold;
   /** The node's name, which goes into every line. */
   readonly node: string;
   readonly to: { readonly kind: 'stderr' } | { readonly kind: 'file'; readonly path: string };

@@ -548,7 +548,7 @@ type NameOf<Kind extends MetricShape['kind']> = {
 }[MetricName];
 type LabelsOf<Name extends MetricName> = Readonly<Record<Metrics[Name]['labels'][number], string | number>>;
 
-export type NodeMetrics = {
+export type MetricsRegistry = {
   readonly contentType: string;
   /** The page that Prometheus reads. */
   page(): Promise<Buffer>;
@@ -620,7 +620,7 @@ function correctLoopLag(registry: Registry): void {
   }
 }
 
-export function createMetrics(): NodeMetrics {
+export function createMetrics(): MetricsRegistry {
   const registry = new Registry();
   collectDefaultMetrics({ register: registry, eventLoopMonitoringPrecision: LAG_LOOK_INTERVAL_MS });
   correctLoopLag(registry);

@@ -6,9 +6,9 @@
 import { ANY_PASSWORD } from '../core/state/groups/user-record.ts';
 import { isPolluxUser, MAY_NOT_REPLICATE, ROOT_USER } from './access-rules.ts';
 import type { ActionContext } from './actions/context.ts';
-import type { Command } from './connections.ts';
+import type { RedisCommand } from './connections.ts';
 import type { ControlConnection } from './control-connection.ts';
-import { type Step, taken } from './outcome.ts';
+import { type ActionStep, taken } from './outcome.ts';
 import { isPasswordRule, readAccessList } from './users/server-users.ts';
 
 export const ADMINISTRATOR_CHANGE = `create user ${ROOT_USER} with the password of default, because no other user may run SHUTDOWN, CLIENT KILL or BGSAVE`;
@@ -17,7 +17,7 @@ export const ADMINISTRATOR_CHANGE = `create user ${ROOT_USER} with the password 
 export async function creatingAdministrator(
   { settings, target }: ActionContext,
   session: ControlConnection,
-): Promise<Step<readonly Command[]>> {
+): Promise<ActionStep<readonly RedisCommand[]>> {
   if (target.keepsAdministrator !== true || settings.adminUsername !== null || settings.owner === null)
     return taken([]);
   const entries = await readAccessList(session);

@@ -4,7 +4,7 @@
  */
 
 import { firstNames } from '../core/primitives/lists.ts';
-import type { Inspection } from '../core/promotion/control.ts';
+import type { ServerInspection } from '../core/promotion/control.ts';
 import { AS_FOUND_BYTES, type ServerAsFound, serverAsFoundSchema } from '../core/state/groups/as-found.ts';
 import {
   type AccessEntry,
@@ -18,12 +18,12 @@ import { commandRulesOf, concernReplication } from './command-rules.ts';
 import type { ControlConnection } from './control-connection.ts';
 import { MIN_REPLICAS_OUT_OF_REACH } from './limits.ts';
 import { MANAGED_SETTINGS } from './managed-settings.ts';
-import { type Step, taken } from './outcome.ts';
+import { type ActionStep, taken } from './outcome.ts';
 import { readSettings } from './prepare.ts';
 import { sealLogin } from './replication-login.ts';
 import { isNamedUser, namesOf, readUsers } from './server-file.ts';
 
-type Finding = Inspection['problems'][number];
+type Finding = ServerInspection['problems'][number];
 type Server = { readonly users: readonly AccessEntry[]; readonly settings: ReadonlyMap<string, string> };
 
 const CHANGED_SETTINGS = ['min-replicas-to-write', ...MANAGED_SETTINGS.map(([name]) => name)];
@@ -53,7 +53,7 @@ function recordedUsers(users: readonly AccessEntry[]): ServerAsFound['users'] {
  */
 function recordOf(
   context: ActionContext,
-  { report }: Inspection,
+  { report }: ServerInspection,
   { users, settings }: Server,
 ): ServerAsFound | null {
   const login = { user: settings.get('masteruser') ?? '', password: settings.get('masterauth') ?? '' };
@@ -122,8 +122,8 @@ function recordWarnings(record: ServerAsFound | null, { users }: Server): Findin
 export async function withAsFound(
   context: ActionContext,
   session: ControlConnection,
-  inspection: Inspection,
-): Promise<Step<Inspection>> {
+  inspection: ServerInspection,
+): Promise<ActionStep<ServerInspection>> {
   if (inspection.problems.some(({ code }) => code === 'versionTooOld')) return taken(inspection);
   const [users, settings, modules] = await Promise.all([
     readUsers(session),

@@ -2,7 +2,7 @@
 
 import type { ControlConnection } from './control-connection.ts';
 import type { InfoFields } from './info-report.ts';
-import { type Step, taken } from './outcome.ts';
+import { type ActionStep, taken } from './outcome.ts';
 
 export type ClientEntry = {
   /** A later connection has a greater id. */
@@ -29,7 +29,7 @@ const valueIn = (line: string, separator: string, name: string): string =>
 export async function listClients(
   session: ControlConnection,
   type?: 'replica' | 'master',
-): Promise<Step<readonly ClientEntry[]>> {
+): Promise<ActionStep<readonly ClientEntry[]>> {
   const list = await session.ask(['CLIENT', 'LIST', ...(type === undefined ? [] : ['TYPE', type])]);
   if (!list.ok) return list;
   const lines = String(list.value)

@@ -10,7 +10,7 @@ import {
   restrictedRules,
 } from './access-rules.ts';
 import type { ControlConnection } from './control-connection.ts';
-import { type Step, taken } from './outcome.ts';
+import { type ActionStep, taken } from './outcome.ts';
 
 /** Rules such as `+@all` and `-config|set`. The last one that covers a command decides. */
 export type CommandRules = readonly string[];
@@ -52,7 +52,7 @@ export const concernReplication = (rules: CommandRules): boolean =>
 export async function readCategories(
   session: ControlConnection,
   rules: CommandRules,
-): Promise<Step<Categories>> {
+): Promise<ActionStep<Categories>> {
   const named = rules.map(subjectOf).filter((subject) => subject.startsWith('@') && subject !== '@all');
   const asked = [...new Set(['@fast', '@slow', '@admin', ...named])].map(
     async (name) => [name, await session.askForStrings(['ACL', 'CAT', name.slice(1)])] as const,

@@ -12,11 +12,11 @@ import { resolver } from '../net/outbound/resolver.ts';
 import { type AnswerLimit, AnswerReader, type WholeAnswer } from './answer-reader.ts';
 import { followDial } from './dial-failures.ts';
 import { REDIS_LIMITS } from './limits.ts';
-import type { Answer, CallFailure } from './outcome.ts';
+import type { CallFailure, RedisAnswer } from './outcome.ts';
 import { isDelivered } from './tcp-table.ts';
 
-export type Reply = WholeAnswer['value'];
-export type Command = readonly string[];
+export type RedisReply = WholeAnswer['value'];
+export type RedisCommand = readonly string[];
 
 /** `null` skips the login. Such a client is `default`, if the server asks for no password. */
 export type Credentials = { readonly username: string; readonly password: string } | null;
@@ -32,10 +32,13 @@ export type ConnectionSettings = {
   readonly readsData?: boolean;
 };
 
-export type Connection = {
-  call(command: Command, timeoutMs: number): Promise<Answer<Reply>>;
+export type RedisConnection = {
+  call(command: RedisCommand, timeoutMs: number): Promise<RedisAnswer<RedisReply>>;
   /** MULTI, the commands, EXEC. An error in any of them is a failure that names the command, never its arguments. */
-  transaction(commands: readonly Command[], timeoutMs: number): Promise<Answer<readonly Reply[]>>;
+  transaction(
+    commands: readonly RedisCommand[],
+    timeoutMs: number,
+  ): Promise<RedisAnswer<readonly RedisReply[]>>;
   isOpen(): boolean;
   /** True if the server's host has acknowledged, at the TCP level, every byte that was sent. */
   isDelivered?(): Promise<boolean>;
@@ -48,7 +51,7 @@ export type Connection = {
 };
 
 /** Opens a connection. A real node uses {@link openConnection}; the simulator connects to its model servers instead. */
-export type OpenConnection = (settings: ConnectionSettings) => Promise<Answer<Connection>>;
+export type OpenConnection = (settings: ConnectionSettings) => Promise<RedisAnswer<RedisConnection>>;
 
 /** `host:port` or `[v6]:port`; null for anything else. */
 export function parseAddress(address: string): { readonly host: string; readonly port: number } | null {
@@ -76,7 +79,7 @@ export function openSocket({
   return resolver.dial({ ...endpoint, tls, addressIndex }).setNoDelay();
 }
 
-export const encodeCommand = (words: Command): string =>
+export const encodeCommand = (words: RedisCommand): string =>
   `*${words.length}\r\n${words.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`).join('')}`;
 
 const ONE_LINE: AnswerLimit = { bytes: REDIS_LIMITS.answerLineBytes, values: 0 };
@@ -86,11 +89,11 @@ const LONG_ANSWERS: ReadonlyMap<string, AnswerLimit> = new Map<string, AnswerLim
   ['CLIENT LIST', REDIS_LIMITS.clientsAnswer],
 ]);
 
-const limitOf = (command: Command): AnswerLimit =>
+const limitOf = (command: RedisCommand): AnswerLimit =>
   (command.length === 2 ? LONG_ANSWERS.get(command.join(' ')) : undefined) ?? REDIS_LIMITS.answer;
 
 /** A command's name and subcommand, for error messages. Arguments may hold passwords, so no message contains them. */
-const nameOf = (command: Command): string => {
+const nameOf = (command: RedisCommand): string => {
   const [name = '', subcommand] = command;
   return /^(ACL|CLIENT|CONFIG|PUBSUB|SENTINEL)$/.test(name) ? `${name} ${subcommand ?? ''}` : name;
 };
@@ -122,13 +125,13 @@ function connectFailure(error: Error | null, timeoutMs: number): CallFailure {
 
 /** Commands that were sent together, and their answers so far. */
 type Batch = {
-  readonly commands: readonly Command[];
+  readonly commands: readonly RedisCommand[];
   readonly answers: WholeAnswer[];
   readonly timeout: NodeJS.Timeout;
-  settle(result: Answer<readonly WholeAnswer[]>): void;
+  settle(result: RedisAnswer<readonly WholeAnswer[]>): void;
 };
 
-const disconnected = (commands: readonly Command[], why: string): CallFailure =>
+const disconnected = (commands: readonly RedisCommand[], why: string): CallFailure =>
   failure('disconnected', `${nameOf(commands.at(-1) ?? [])}: ${why}`);
 
 /** Pairs the commands on one socket with their answers. */
@@ -164,7 +167,7 @@ class Exchange {
     this.#end('closed by this node', false);
   }
 
-  send(commands: readonly Command[], timeoutMs: number): Promise<Answer<readonly WholeAnswer[]>> {
+  send(commands: readonly RedisCommand[], timeoutMs: number): Promise<RedisAnswer<readonly WholeAnswer[]>> {
     return new Promise((settle) => {
       if (this.#ended !== null) return settle(disconnected(commands, this.#ended.why));
       const timeOut = (): void => {
@@ -218,7 +221,7 @@ class Exchange {
   }
 }
 
-function connectionOn(socket: Socket, { readsData = false }: ConnectionSettings): Connection {
+function connectionOn(socket: Socket, { readsData = false }: ConnectionSettings): RedisConnection {
   const exchange = new Exchange(socket, readsData);
   return {
     call: async (command, timeoutMs) => {
@@ -250,7 +253,10 @@ function connectionOn(socket: Socket, { readsData = false }: ConnectionSettings)
   };
 }
 
-async function connectAndLogIn(socket: Socket, settings: ConnectionSettings): Promise<Answer<Connection>> {
+async function connectAndLogIn(
+  socket: Socket,
+  settings: ConnectionSettings,
+): Promise<RedisAnswer<RedisConnection>> {
   const notConnected = await new Promise<CallFailure | null>((resolve) => {
     socket.once(settings.tls === null ? 'connect' : 'secureConnect', () => resolve(null));
     socket.on('error', (error) => resolve(connectFailure(error, settings.timeoutMs)));

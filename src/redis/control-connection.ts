@@ -33,10 +33,16 @@ import {
   WRITER_USER,
   writerRules,
 } from './access-rules.ts';
-import type { Command, Connection, Credentials, OpenConnection, Reply } from './connections.ts';
+import type {
+  Credentials,
+  OpenConnection,
+  RedisCommand,
+  RedisConnection,
+  RedisReply,
+} from './connections.ts';
 import { type InfoFields, parseInfo, REPORT_SECTIONS, serverReport } from './info-report.ts';
 import { REDIS_LIMITS } from './limits.ts';
-import { type Step, stop, stopFrom, taken } from './outcome.ts';
+import { type ActionStep, stop, stopFrom, taken } from './outcome.ts';
 import {
   isInherited,
   otherTierMarks,
@@ -52,22 +58,22 @@ const stringsSchema = z.array(z.string());
 
 /** One logged-in connection to one server, for the commands of an action. */
 export type ControlConnection = {
-  ask(command: Command): Promise<Step<Reply>>;
-  askForStrings(command: Command): Promise<Step<readonly string[]>>;
+  ask(command: RedisCommand): Promise<ActionStep<RedisReply>>;
+  askForStrings(command: RedisCommand): Promise<ActionStep<readonly string[]>>;
   /** The names of the server's ACL users. */
-  listUsers(): Promise<Step<readonly string[]>>;
+  listUsers(): Promise<ActionStep<readonly string[]>>;
   /** The last answer of `listUsers` on this connection, or null. The users may have changed since. */
   lastListedUsers(): readonly string[] | null;
-  transact(commands: readonly Command[]): Promise<Step<readonly Reply[]>>;
-  info(sections: readonly string[]): Promise<Step<InfoFields>>;
+  transact(commands: readonly RedisCommand[]): Promise<ActionStep<readonly RedisReply[]>>;
+  info(sections: readonly string[]): Promise<ActionStep<InfoFields>>;
   /** The INFO fields from which a report is built. */
-  reportFields(): Promise<Step<InfoFields>>;
-  report(): Promise<Step<ServerReport>>;
+  reportFields(): Promise<ActionStep<InfoFields>>;
+  report(): Promise<ActionStep<ServerReport>>;
   isOpen(): boolean;
   close(): void;
 };
 
-export type SessionSettings = {
+export type ControlConnectionSettings = {
   readonly steeringSecret: string;
   readonly tls: ConnectionOptions | null;
   /** The operator's account, used on servers that have no pollux users yet. */
@@ -105,7 +111,7 @@ const superseded = (target: SessionTarget) =>
     `a newer control connection than that of term ${target.term} controls ${target.address}`,
   );
 
-export function reportFrom(fields: InfoFields): Step<ServerReport> {
+export function reportFrom(fields: InfoFields): ActionStep<ServerReport> {
   const report = serverReport(fields);
   return report === null
     ? stop('refused', 'notADataServer', 'INFO is not that of a master or a slave')
@@ -113,24 +119,24 @@ export function reportFrom(fields: InfoFields): Step<ServerReport> {
 }
 
 /** The server's report, in which its upstream has the declared address. */
-export function reportFor(target: SessionTarget, fields: Step<InfoFields>): Step<ServerReport> {
+export function reportFor(target: SessionTarget, fields: ActionStep<InfoFields>): ActionStep<ServerReport> {
   const report = fields.ok ? reportFrom(fields.value) : fields;
   return report.ok ? taken(withDeclaredUpstream(target, report.value)) : report;
 }
 
-function sessionOn(connection: Connection, target: SessionTarget): ControlConnection {
+function sessionOn(connection: RedisConnection, target: SessionTarget): ControlConnection {
   const timeoutMs = REDIS_LIMITS.controlCommandTimeoutMs;
-  const ask = async (command: Command): Promise<Step<Reply>> => {
+  const ask = async (command: RedisCommand): Promise<ActionStep<RedisReply>> => {
     if (!target.isCurrent()) return superseded(target);
     const answer = await connection.call(command, timeoutMs);
     return answer.ok ? answer : stopFrom(answer);
   };
-  const info = async (sections: readonly string[]): Promise<Step<InfoFields>> => {
+  const info = async (sections: readonly string[]): Promise<ActionStep<InfoFields>> => {
     const answer = await ask(['INFO', ...sections]);
     return answer.ok ? taken(parseInfo(String(answer.value))) : answer;
   };
-  const reportFields = (): Promise<Step<InfoFields>> => info(REPORT_SECTIONS);
-  const askForStrings = async (command: Command): Promise<Step<readonly string[]>> => {
+  const reportFields = (): Promise<ActionStep<InfoFields>> => info(REPORT_SECTIONS);
+  const askForStrings = async (command: RedisCommand): Promise<ActionStep<readonly string[]>> => {
     const answer = await ask(command);
     if (!answer.ok) return answer;
     const parsed = stringsSchema.safeParse(answer.value);
@@ -162,10 +168,10 @@ function sessionOn(connection: Connection, target: SessionTarget): ControlConnec
 }
 
 export async function openAs(
-  settings: SessionSettings,
+  settings: ControlConnectionSettings,
   target: SessionTarget,
   credentials: Credentials,
-): Promise<Step<ControlConnection>> {
+): Promise<ActionStep<ControlConnection>> {
   if (!target.isCurrent()) return superseded(target);
   const opened = await target.openConnection({
     address: target.address,
@@ -177,7 +183,7 @@ export async function openAs(
   return opened.ok ? taken(sessionOn(opened.value, target)) : stopFrom(opened);
 }
 
-const derived = (settings: SessionSettings, target: SessionTarget, username: string) => ({
+const derived = (settings: ControlConnectionSettings, target: SessionTarget, username: string) => ({
   username,
   password: derivePassword(settings.steeringSecret, target, username),
 });
@@ -194,7 +200,7 @@ const provesServer = (tls: ConnectionOptions | null): boolean =>
  * during an operator's request, to a server with a verified certificate, or with `trustAddresses`.
  */
 export const ownerLogin = (
-  { owner, tls, trustAddresses }: SessionSettings,
+  { owner, tls, trustAddresses }: ControlConnectionSettings,
   isRequested: boolean,
 ): Credentials => (isRequested || trustAddresses === true || provesServer(tls) ? owner : null);
 
@@ -203,15 +209,16 @@ export const ownerLogin = (
  * allows it, otherwise without a login.
  */
 export const openOwner = (
-  settings: SessionSettings,
+  settings: ControlConnectionSettings,
   target: SessionTarget,
-): Promise<Step<ControlConnection>> => openAs(settings, target, ownerLogin(settings, target.isRequested));
+): Promise<ActionStep<ControlConnection>> =>
+  openAs(settings, target, ownerLogin(settings, target.isRequested));
 
 /** Like {@link openOwner}, for a server of unknown origin whose file may lack the operator's account. */
 export async function openUnprepared(
-  settings: SessionSettings,
+  settings: ControlConnectionSettings,
   target: SessionTarget,
-): Promise<Step<ControlConnection>> {
+): Promise<ActionStep<ControlConnection>> {
   const owner = await openOwner(settings, target);
   if (owner.ok || owner.code !== 'wrongPassword') return owner;
   // A server that booted at another address has not had its users restored, so try the saved copy of the operator's
@@ -229,7 +236,11 @@ export async function openUnprepared(
  * whatever listens there, so the password is valid only at that one upstream. For an address outside the
  * group the login is cleared.
  */
-export function upstreamLogin(settings: SessionSettings, target: SessionTarget, address: string): Command {
+export function upstreamLogin(
+  settings: ControlConnectionSettings,
+  target: SessionTarget,
+  address: string,
+): RedisCommand {
   const upstream =
     target.version === SHARED_ACCOUNTS ? target : target.upstreams.find((one) => one.address === address);
   if (upstream === undefined) return ['CONFIG', 'SET', 'masteruser', '', 'masterauth', ''];
@@ -254,12 +265,12 @@ export const replicationTransport = ({ access }: SessionTarget): (readonly [stri
  * the target's accounts version.
  */
 export const accountCommands = (
-  settings: SessionSettings,
+  settings: ControlConnectionSettings,
   target: SessionTarget,
   users: readonly string[],
-): readonly Command[] =>
+): readonly RedisCommand[] =>
   users.flatMap((name) => {
-    const set = (rules: typeof keeperRules): Command[] => [
+    const set = (rules: typeof keeperRules): RedisCommand[] => [
       ['ACL', 'SETUSER', name, ...rules(derived(settings, target, name).password, target.version)],
     ];
     if (name === KEEPER_USER) return set(keeperRules);
@@ -273,9 +284,9 @@ export const accountCommands = (
  */
 async function renewAccounts(
   session: ControlConnection,
-  settings: SessionSettings,
+  settings: ControlConnectionSettings,
   target: SessionTarget,
-): Promise<Step<unknown>> {
+): Promise<ActionStep<unknown>> {
   const [users, report] = await Promise.all([session.listUsers(), session.report()]);
   if (!users.ok) return users;
   if (!report.ok) return report;
@@ -288,16 +299,16 @@ async function renewAccounts(
 
 /** Logs in as an existing replication user. It serves only to make a master create its backlog. */
 export const openReplica = (
-  settings: SessionSettings,
+  settings: ControlConnectionSettings,
   target: SessionTarget,
   username: string,
-): Promise<Step<ControlConnection>> => openAs(settings, target, derived(settings, target, username));
+): Promise<ActionStep<ControlConnection>> => openAs(settings, target, derived(settings, target, username));
 
 export async function openKeeper(
-  settings: SessionSettings,
+  settings: ControlConnectionSettings,
   target: SessionTarget,
   version: AccountsVersion = target.version,
-): Promise<Step<ControlConnection>> {
+): Promise<ActionStep<ControlConnection>> {
   const keeper = await openAs(settings, target, derived(settings, { ...target, version }, KEEPER_USER));
   if (keeper.ok || keeper.code !== 'wrongPassword') return keeper;
   return stop(
@@ -318,9 +329,9 @@ function knowsNewerSession(users: readonly string[], target: SessionTarget): boo
  */
 async function openVisitor(
   keeper: ControlConnection,
-  settings: SessionSettings,
+  settings: ControlConnectionSettings,
   target: SessionTarget,
-): Promise<Step<ControlConnection>> {
+): Promise<ActionStep<ControlConnection>> {
   const own = derived(settings, target, VISITOR_USER);
   const leave = ['ACL', 'DELUSER', VISITOR_USER];
   const [, created] = await Promise.all([
@@ -341,9 +352,9 @@ async function openVisitor(
  */
 async function markCommands(
   keeper: ControlConnection,
-  settings: SessionSettings,
+  settings: ControlConnectionSettings,
   target: SessionTarget,
-): Promise<Step<readonly Command[]>> {
+): Promise<ActionStep<readonly RedisCommand[]>> {
   const { tier } = target;
   if (tier === undefined) return taken([]);
   const users = await keeper.listUsers();
@@ -381,10 +392,10 @@ async function markCommands(
 /** Refuses a server that another tier still probes, and in a restore one that a later tier has controlled. */
 export async function checkTakeover(
   visitor: ControlConnection,
-  { steeringSecret }: SessionSettings,
+  { steeringSecret }: ControlConnectionSettings,
   target: SessionTarget,
   users: readonly string[],
-): Promise<Step<null>> {
+): Promise<ActionStep<null>> {
   const { tier } = target;
   if (tier === undefined) return taken(null);
   const clients = await visitor.ask(['CLIENT', 'LIST']);
@@ -406,9 +417,9 @@ export async function checkTakeover(
  */
 async function takeOver(
   keeper: ControlConnection,
-  settings: SessionSettings,
+  settings: ControlConnectionSettings,
   target: SessionTarget,
-): Promise<Step<null>> {
+): Promise<ActionStep<null>> {
   const own = derived(settings, target, controlUser(target));
   const marking = await markCommands(keeper, settings, target);
   if (!marking.ok) return marking;
@@ -439,9 +450,9 @@ async function takeOver(
  */
 async function becomeSession(
   keeper: ControlConnection,
-  settings: SessionSettings,
+  settings: ControlConnectionSettings,
   target: SessionTarget,
-): Promise<Step<ControlConnection>> {
+): Promise<ActionStep<ControlConnection>> {
   const inPlace = await takeOver(keeper, settings, target);
   if (!inPlace.ok) return inPlace;
   const { username, password } = derived(settings, target, controlUser(target));
@@ -456,9 +467,9 @@ async function becomeSession(
  * derived from this secret.
  */
 export async function openSession(
-  settings: SessionSettings,
+  settings: ControlConnectionSettings,
   target: SessionTarget,
-): Promise<Step<ControlConnection>> {
+): Promise<ActionStep<ControlConnection>> {
   // An inspection has to learn which server answers at the address now, and only a new connection shows that.
   const standing = target.isVisit === true ? undefined : target.openStanding;
   const path = { ...target, openConnection: standing ?? target.openConnection };
@@ -484,9 +495,9 @@ export async function openSession(
 /** Creates the keeper user on a server that lacks it, using the operator's account. */
 export const createKeeper = (
   owner: ControlConnection,
-  settings: SessionSettings,
+  settings: ControlConnectionSettings,
   target: SessionTarget,
-): Promise<Step<Reply>> =>
+): Promise<ActionStep<RedisReply>> =>
   owner.ask([
     'ACL',
     'SETUSER',
@@ -500,10 +511,10 @@ export const createKeeper = (
  * connection deletes the writer, which closes this connection.
  */
 export async function withWriter<Value>(
-  settings: SessionSettings,
+  settings: ControlConnectionSettings,
   target: SessionTarget,
-  work: (writer: ControlConnection, users: readonly string[]) => Promise<Step<Value>>,
-): Promise<Step<Value>> {
+  work: (writer: ControlConnection, users: readonly string[]) => Promise<ActionStep<Value>>,
+): Promise<ActionStep<Value>> {
   const keeper = await openKeeper(settings, target);
   if (!keeper.ok) return keeper;
   const own = derived(settings, target, WRITER_USER);

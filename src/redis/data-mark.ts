@@ -8,7 +8,7 @@
  */
 import type { ActionContext } from './actions/context.ts';
 import type { ControlConnection } from './control-connection.ts';
-import { type Step, taken } from './outcome.ts';
+import { type ActionStep, taken } from './outcome.ts';
 
 export const DATA_MARK_LIBRARY = 'pollux_mark';
 
@@ -19,7 +19,7 @@ const libraryOf = ({ tierId, group }: DataMark): string =>
   `redis.register_function{function_name='${DATA_MARK_LIBRARY}', callback=function() end, flags={'no-writes'}, ` +
   `description=${JSON.stringify(`group ${group} of tier ${tierId}`)}}`;
 
-export async function readDataMark(session: ControlConnection): Promise<Step<DataMark | null>> {
+export async function readDataMark(session: ControlConnection): Promise<ActionStep<DataMark | null>> {
   const listed = await session.ask(['FUNCTION', 'LIST', 'LIBRARYNAME', DATA_MARK_LIBRARY]);
   if (!listed.ok) return listed;
   const [, group, tierId] =

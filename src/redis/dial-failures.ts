@@ -1,7 +1,7 @@
 /** Explains failed connection attempts whose cause is not a dead server: DNS, TLS or file descriptors. */
 
 import type { Socket } from 'node:net';
-import type { Obstacle } from '../core/detection/evidence.ts';
+import type { ConnectionObstacle } from '../core/detection/evidence.ts';
 import { resolver } from '../net/outbound/resolver.ts';
 import { type TlsFailure, tlsFailureOf } from '../net/outbound/tls-failures.ts';
 import type { CallFailure } from './outcome.ts';
@@ -22,7 +22,7 @@ const TLS_ADVICE: Readonly<Record<TlsFailure, string>> = {
   handshake: "the TLS handshake failed. Compare redis.tls with the server's tls- settings",
 };
 
-export const blockedBy = (obstacle: Obstacle): CallFailure => ({
+export const blockedBy = (obstacle: ConnectionObstacle): CallFailure => ({
   ok: false,
   kind: 'silent',
   detail: obstacle.detail,
@@ -30,7 +30,7 @@ export const blockedBy = (obstacle: Obstacle): CallFailure => ({
 });
 
 /** The file descriptor or certificate problem behind a socket error; null if the error may come from a dead server. */
-function obstacleOf({ code = '' }: NodeJS.ErrnoException): Obstacle | null {
+function obstacleOf({ code = '' }: NodeJS.ErrnoException): ConnectionObstacle | null {
   if (code === 'EMFILE' || code === 'ENFILE')
     return {
       cause: 'noDescriptor',
@@ -40,14 +40,14 @@ function obstacleOf({ code = '' }: NodeJS.ErrnoException): Obstacle | null {
   return failure === null ? null : { cause: 'certificate', detail: `${TLS_ADVICE[failure]} (${code})` };
 }
 
-const unresolvedName = (why: string): Obstacle => ({
+const unresolvedName = (why: string): ConnectionObstacle => ({
   cause: 'nameNotResolved',
   detail: `${why}. Check the name, and DNS or the hosts file on the node's machine`,
 });
 
 /** Observes a new socket. The returned function adds the observed cause to a connection failure. */
 export function followDial(socket: Socket, usesTls: boolean): (failure: CallFailure) => CallFailure {
-  let obstacle: Obstacle | null = null;
+  let obstacle: ConnectionObstacle | null = null;
   let isInHandshake = false;
   socket.on('error', (error) => {
     obstacle ??= obstacleOf(error);

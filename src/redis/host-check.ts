@@ -5,7 +5,7 @@
  */
 import type { HostState, ProbeOutcome } from '../core/detection/evidence.ts';
 import type { ClockPort, TimerPort } from '../core/node/ports.ts';
-import type { Connection, OpenConnection } from './connections.ts';
+import type { OpenConnection, RedisConnection } from './connections.ts';
 
 const OVERDUE_MS = 50;
 /** The same for the first probe of a close watch. Another node may have waited `OVERDUE_MS` for this server already. */
@@ -44,7 +44,7 @@ type Probe = {
   /** Further time before the probe counts as overdue. */
   readonly graceMs: number;
   /** The established connection that carries the probe, if there is one. */
-  readonly connection: Connection | null;
+  readonly connection: RedisConnection | null;
 };
 
 type Ports = {
@@ -55,7 +55,7 @@ type Ports = {
 
 /** The prober reports the start and the outcome of each probe of one server here. */
 export type HostWatch = {
-  probing(connection: Connection | null, isInDoubt?: boolean, graceMs?: number): void;
+  probing(connection: RedisConnection | null, isInDoubt?: boolean, graceMs?: number): void;
   probed(outcome: ProbeOutcome): void;
   /** The same for a light probe that was answered. */
   answered(answerMs: number): void;

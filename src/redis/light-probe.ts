@@ -3,7 +3,7 @@
  * shows whether writes flow and whether the slaves acknowledge them. The answer is only compared with the last one. It
  * becomes no observation, so it costs the node's loop nothing.
  */
-import { type Flow, isFlowing, type ProbePace } from '../core/detection/evidence.ts';
+import { isFlowing, type OffsetTrend, type ProbePace } from '../core/detection/evidence.ts';
 import { flowAfter } from '../core/detection/evidence-store.ts';
 
 export const LIGHT_PROBE: readonly string[] = ['INFO', 'replication'];
@@ -20,7 +20,7 @@ const LATE_LAG_SECONDS = 2;
 
 /** Follows the offset of a master through light and full probes. */
 export class OffsetSamples {
-  #flow: Flow | null = null;
+  #flow: OffsetTrend | null = null;
   /** The offset after the last write, which pings do not move. */
   #written: bigint | null = null;
   #offset: bigint | null = null;

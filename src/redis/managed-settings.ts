@@ -1,5 +1,5 @@
 import type { TimeFence } from '../core/promotion/control.ts';
-import type { Command } from './connections.ts';
+import type { RedisCommand } from './connections.ts';
 import { MIN_REPLICAS_OUT_OF_REACH } from './limits.ts';
 
 /** Seconds between the pings of a master to its slaves, while it runs and while its writes are held back. */
@@ -43,7 +43,7 @@ export const timeFenceSettings = (fence: TimeFence | null): readonly (readonly [
   ['min-replicas-max-lag', String(fence?.maximumLagSeconds ?? 1)],
 ];
 
-export const setCommand = (settings: readonly (readonly [string, string])[]): Command => [
+export const setCommand = (settings: readonly (readonly [string, string])[]): RedisCommand => [
   'CONFIG',
   'SET',
   ...settings.flat(),

@@ -4,20 +4,20 @@
  * process.
  */
 import { LIMITS } from '../core/primitives/limits.ts';
-import type { ControlOutcome, Inspection } from '../core/promotion/control.ts';
+import type { ControlOutcome, ServerInspection } from '../core/promotion/control.ts';
 import type { ActionContext } from './actions/context.ts';
-import type { Command } from './connections.ts';
+import type { RedisCommand } from './connections.ts';
 import type { ControlConnection } from './control-connection.ts';
-import { failed, RENAME_ADVICE, type Step, stop, taken } from './outcome.ts';
+import { type ActionStep, failed, RENAME_ADVICE, stop, taken } from './outcome.ts';
 import { mayRun } from './prepare.ts';
 
-type Finding = Inspection['problems'][number];
+type Finding = ServerInspection['problems'][number];
 
 /**
  * Without one of these a server cannot be fenced, promoted, followed or waited for. The entries have arguments
  * because `ACL DRYRUN` checks their number.
  */
-export const NEEDED_COMMANDS: readonly Command[] = [
+export const NEEDED_COMMANDS: readonly RedisCommand[] = [
   ['REPLICAOF', 'NO', 'ONE'],
   ['CONFIG', 'REWRITE'],
   ['ACL', 'USERS'],
@@ -33,7 +33,7 @@ export const NEEDED_COMMANDS: readonly Command[] = [
 ];
 
 /** Commands that a failover does not need. `cost` says what is lost if a server lacks one. */
-export const OPTIONAL_COMMANDS: readonly { readonly command: Command; readonly cost: string }[] = [
+export const OPTIONAL_COMMANDS: readonly { readonly command: RedisCommand; readonly cost: string }[] = [
   { command: ['SCRIPT', 'KILL'], cost: 'pollux cannot end a script that runs without end' },
   { command: ['FUNCTION', 'LIST'], cost: 'pollux can neither mark its data nor end a function' },
   { command: ['HELLO', '2', 'SETNAME', 'name'], cost: 'another tier cannot see that this one watches it' },
@@ -43,7 +43,7 @@ export const OPTIONAL_COMMANDS: readonly { readonly command: Command; readonly c
 ];
 
 /** What the operator's account runs on a server before pollux has users there. */
-const OWNER_COMMANDS: readonly Command[] = [
+const OWNER_COMMANDS: readonly RedisCommand[] = [
   ['ACL', 'SETUSER', 'name'],
   ['ACL', 'USERS'],
   ['ACL', 'LIST'],
@@ -57,14 +57,14 @@ export const WATCH_ADVICE = 'A managed service fails over by itself, and can be 
 export const unknownCommandIn = (error: string): string | null =>
   /ERR (?:unknown command|Command) ['`](\w{1,32})['`]/.exec(error)?.[1]?.toUpperCase() ?? null;
 
-const dryRun = (session: ControlConnection, command: Command) =>
+const dryRun = (session: ControlConnection, command: RedisCommand) =>
   session.ask(['ACL', 'DRYRUN', 'default', ...command]);
 
 /** The names of those `commands` that the server does not know. It uses dry runs, so none of them is run. */
 async function unknownAmong(
   session: ControlConnection,
-  commands: readonly Command[],
-): Promise<Step<string[]>> {
+  commands: readonly RedisCommand[],
+): Promise<ActionStep<string[]>> {
   const answers = await Promise.all(commands.map((one) => dryRun(session, one)));
   const errors = answers.filter((answer) => !answer.ok);
   const unknown = [...new Set(errors.flatMap(({ detail }) => unknownCommandIn(detail) ?? []))];
@@ -126,7 +126,7 @@ export const lackProblem = (names: readonly string[]): Finding =>
  * Finds the needed commands that the operator's account may not run. pollux's own users need no check, because
  * pollux sets their rights.
  */
-async function ownerProblems(session: ControlConnection, owner: string): Promise<Step<Finding[]>> {
+async function ownerProblems(session: ControlConnection, owner: string): Promise<ActionStep<Finding[]>> {
   const answers = await Promise.all(OWNER_COMMANDS.map((command) => mayRun(session, owner, command)));
   const error = answers.find((answer) => !answer.ok);
   if (error !== undefined && error.code !== 'missingPermission') return error;
@@ -147,7 +147,7 @@ async function ownerProblems(session: ControlConnection, owner: string): Promise
 export async function tryCommands(
   session: ControlConnection,
   owner: string | null,
-): Promise<Step<{ readonly problems: readonly Finding[]; readonly warnings: readonly Finding[] }>> {
+): Promise<ActionStep<{ readonly problems: readonly Finding[]; readonly warnings: readonly Finding[] }>> {
   const all = [...NEEDED_COMMANDS, ...OPTIONAL_COMMANDS.map(({ command }) => command)];
   const unknown = await unknownAmong(session, all);
   if (!unknown.ok) return unknown;
@@ -186,7 +186,7 @@ export async function withCommandsTried(
   context: ActionContext,
   revoke: (context: ActionContext) => Promise<ControlOutcome>,
 ): Promise<ControlOutcome> {
-  let asked: Promise<Step<string[]>> | undefined;
+  let asked: Promise<ActionStep<string[]>> | undefined;
   const outcome = await revoke({
     ...context,
     session: async () => {

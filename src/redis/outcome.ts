@@ -3,7 +3,7 @@
  * ordinary here.
  */
 
-import type { Obstacle, ServerReport } from '../core/detection/evidence.ts';
+import type { ConnectionObstacle, ServerReport } from '../core/detection/evidence.ts';
 import type { ControlOutcome } from '../core/promotion/control.ts';
 
 /** How a connection attempt or a command failed. */
@@ -12,10 +12,10 @@ export type CallFailure = {
   readonly kind: 'connectionRefused' | 'silent' | 'disconnected' | 'answeredError';
   readonly detail: string;
   /** Set with `silent` if an obstacle, such as DNS or a certificate, kept the command from being sent. */
-  readonly obstacle?: Obstacle;
+  readonly obstacle?: ConnectionObstacle;
 };
 
-export type Answer<Value> = { readonly ok: true; readonly value: Value } | CallFailure;
+export type RedisAnswer<Value> = { readonly ok: true; readonly value: Value } | CallFailure;
 
 /** Why an action ended early. `code` is stable, and the outcome's detail starts with it. */
 export type Stop = {
@@ -53,7 +53,7 @@ export type StopCode =
   | 'overloaded'
   | 'notVerified';
 
-export type Step<Value> = { readonly ok: true; readonly value: Value } | Stop;
+export type ActionStep<Value> = { readonly ok: true; readonly value: Value } | Stop;
 
 export const taken = <Value>(value: Value): { readonly ok: true; readonly value: Value } => ({
   ok: true,

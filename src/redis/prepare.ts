@@ -24,10 +24,10 @@ import {
 import type { ActionContext } from './actions/context.ts';
 import { blackholeAddress } from './actions/context.ts';
 import { ADMINISTRATOR_CHANGE, creatingAdministrator } from './administrator.ts';
-import type { Command } from './connections.ts';
+import type { RedisCommand } from './connections.ts';
 import { type ControlConnection, createKeeper, openOwner, openSession } from './control-connection.ts';
 import { isAsManaged, MANAGED_SETTINGS } from './managed-settings.ts';
-import { type Step, stop, taken } from './outcome.ts';
+import { type ActionStep, stop, taken } from './outcome.ts';
 import {
   DISABLE_WRITER,
   explainWrite,
@@ -43,7 +43,7 @@ const configSchema = z.array(z.string());
 export async function readSettings(
   session: ControlConnection,
   names: readonly string[],
-): Promise<Step<ReadonlyMap<string, string>>> {
+): Promise<ActionStep<ReadonlyMap<string, string>>> {
   const answer = await session.ask(['CONFIG', 'GET', ...names]);
   if (!answer.ok) return answer;
   const parsed = configSchema.safeParse(answer.value);
@@ -59,8 +59,8 @@ export async function readSettings(
 export const mayRun = async (
   session: ControlConnection,
   user: string,
-  command: Command,
-): Promise<Step<boolean>> => {
+  command: RedisCommand,
+): Promise<ActionStep<boolean>> => {
   const answer = await session.ask(['ACL', 'DRYRUN', user, ...command]);
   if (!answer.ok && /Command '\w+' not found/.test(answer.detail)) return taken(false);
   return answer.ok ? taken(answer.value === 'OK') : answer;
@@ -69,8 +69,8 @@ export const mayRun = async (
 /** Pipelines all dry runs, because a server may have hundreds of users and be in another IDC. */
 async function allowedAmong<Item>(
   items: readonly Item[],
-  ask: (item: Item) => Promise<Step<boolean>>,
-): Promise<Step<readonly Item[]>> {
+  ask: (item: Item) => Promise<ActionStep<boolean>>,
+): Promise<ActionStep<readonly Item[]>> {
   const allowed: Item[] = [];
   for (const [item, answer] of await Promise.all(items.map(async (one) => [one, await ask(one)] as const))) {
     if (!answer.ok) return answer;
@@ -80,11 +80,11 @@ async function allowedAmong<Item>(
 }
 
 /** Which harmless administrative commands `default` has now, so that restricting it grants nothing new. */
-export const keptCommands = (session: ControlConnection): Promise<Step<readonly Command[]>> =>
+export const keptCommands = (session: ControlConnection): Promise<ActionStep<readonly RedisCommand[]>> =>
   allowedAmong(HARMLESS_ADMIN_COMMANDS, (command) => mayRun(session, 'default', dryRunForm(command)));
 
 /** Adds placeholder arguments to a command, because `ACL DRYRUN` also checks the number of arguments. */
-function dryRunForm(command: Command): Command {
+function dryRunForm(command: RedisCommand): RedisCommand {
   switch (command.join(' ')) {
     case 'client unblock':
       return [...command, '0'];
@@ -99,7 +99,7 @@ function dryRunForm(command: Command): Command {
 async function openAccounts(
   session: ControlConnection,
   users: readonly string[],
-): Promise<Step<readonly string[]>> {
+): Promise<ActionStep<readonly string[]>> {
   const replicating = await allowedAmong(
     users.filter((name) => !isPolluxUser(name)),
     (name) => mayRun(session, name, ['PSYNC', '?', '-1']),
@@ -116,7 +116,10 @@ async function openAccounts(
  * Makes an unprepared server rewrite its file with its current settings. That proves that the file is
  * writable before anything is changed.
  */
-export async function proveWritable(context: ActionContext, owner: ControlConnection): Promise<Step<null>> {
+export async function proveWritable(
+  context: ActionContext,
+  owner: ControlConnection,
+): Promise<ActionStep<null>> {
   const users = await owner.listUsers();
   if (!users.ok) return users;
   // A managed server may be a running master. A rewrite would remove the lines that make it boot read-only.
@@ -144,8 +147,8 @@ export async function proveWritable(context: ActionContext, owner: ControlConnec
 async function writeInOwnersPlace(
   { settings, target }: ActionContext,
   owner: ControlConnection,
-  commands: readonly Command[],
-): Promise<Step<null>> {
+  commands: readonly RedisCommand[],
+): Promise<ActionStep<null>> {
   const password = derivePassword(settings.steeringSecret, target, WRITER_USER);
   const created = await owner.ask(['ACL', 'SETUSER', WRITER_USER, ...writerRules(password)]);
   if (!created.ok) return created;
@@ -161,7 +164,7 @@ async function writeInOwnersPlace(
  * unchanged if another pollux manages it, if its users have names that belong to pollux, or if its file cannot be
  * written.
  */
-export async function adoptServer(context: ActionContext): Promise<Step<null>> {
+export async function adoptServer(context: ActionContext): Promise<ActionStep<null>> {
   const { settings, target } = context;
   const adopted = await adoptAsOwner(context);
   if (adopted.ok || !['otherSecret', 'missingPermission', 'wrongPassword'].includes(adopted.code))
@@ -179,7 +182,7 @@ export async function adoptServer(context: ActionContext): Promise<Step<null>> {
   return taken(null);
 }
 
-async function adoptAsOwner(context: ActionContext): Promise<Step<null>> {
+async function adoptAsOwner(context: ActionContext): Promise<ActionStep<null>> {
   const owner = await openOwner(context.settings, context.target);
   if (!owner.ok) return owner;
   try {
@@ -215,7 +218,10 @@ export function foreignUsers(users: readonly string[]) {
  * Rewrites a fenced server's configuration file for the first time, so that it boots read-only, and checks the
  * result. Closes `session`.
  */
-export async function makeFileSafe(context: ActionContext, session: ControlConnection): Promise<Step<null>> {
+export async function makeFileSafe(
+  context: ActionContext,
+  session: ControlConnection,
+): Promise<ActionStep<null>> {
   const written = await writeServerFile(context, session, { first: true });
   return written.ok ? verifyPrepared(context) : written;
 }
@@ -223,7 +229,7 @@ export async function makeFileSafe(context: ActionContext, session: ControlConne
 /**
  * Verifies the preparation. Redis cannot show its file, so this reads the in-memory state that was written.
  */
-async function verifyPrepared(context: ActionContext): Promise<Step<null>> {
+async function verifyPrepared(context: ActionContext): Promise<ActionStep<null>> {
   const session = await context.session();
   if (!session.ok) return session;
   const state = await readPreparation(session.value, context);
@@ -254,7 +260,7 @@ export type Preparation = {
 export async function readPreparation(
   session: ControlConnection,
   context: ActionContext,
-): Promise<Step<Preparation>> {
+): Promise<ActionStep<Preparation>> {
   const { steeringSecret } = context.settings;
   const missing: string[] = [];
   const list = await session.askForStrings(['ACL', 'LIST']);

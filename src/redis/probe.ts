@@ -6,7 +6,7 @@ import type { ClockPort } from '../core/node/ports.ts';
 import type { ControlTarget } from '../core/promotion/control.ts';
 import { type AccountsVersion, OWN_ACCOUNTS, SHARED_ACCOUNTS } from '../core/state/groups/accounts.ts';
 import { derivePassword, KEEPER_USER, PROBE_USER } from './access-rules.ts';
-import type { Connection, ConnectionSettings, Credentials, OpenConnection } from './connections.ts';
+import type { ConnectionSettings, Credentials, OpenConnection, RedisConnection } from './connections.ts';
 import { ownerLogin } from './control-connection.ts';
 import { settingsFor } from './group-access.ts';
 import {
@@ -31,7 +31,7 @@ export type ProbeSettings = {
 export type ProbePorts = { readonly clock: ClockPort; readonly openConnection: OpenConnection };
 type Login = NonNullable<Credentials>;
 type Asked = { readonly outcome: ProbeOutcome; readonly configFile?: string | undefined };
-type Probed = Asked & { readonly connection: Connection | null };
+type Probed = Asked & { readonly connection: RedisConnection | null };
 
 /** Longer than any probe timeout, so that a silent server is detected by a probe and not by this command. */
 const NAMING_TIMEOUT_MS = 30_000;
@@ -51,9 +51,9 @@ export function outcomeOf(failure: CallFailure, elapsedMs: number): ProbeOutcome
 
 /** `commandstats` has a line for every command that was ever used, so only one probe in this time asks for it. */
 const COUNT_CHANGES_EVERY_MS = 20_000;
-const countedMs = new WeakMap<Connection, number>();
+const countedMs = new WeakMap<RedisConnection, number>();
 
-function isCountDue(connection: Connection, nowMs: number): boolean {
+function isCountDue(connection: RedisConnection, nowMs: number): boolean {
   const lastMs = countedMs.get(connection);
   if (lastMs !== undefined && nowMs - lastMs < COUNT_CHANGES_EVERY_MS) return false;
   countedMs.set(connection, nowMs);
@@ -61,10 +61,10 @@ function isCountDue(connection: Connection, nowMs: number): boolean {
 }
 
 /** The connections whose last answer was a master's. `stats` is long, and only a master's rejected connections count. */
-const toMasters = new WeakSet<Connection>();
+const toMasters = new WeakSet<RedisConnection>();
 
 export async function ask(
-  connection: Connection,
+  connection: RedisConnection,
   timeoutMs: number,
   clock: ClockPort,
   target?: ControlTarget,
@@ -102,7 +102,7 @@ export async function ask(
  * user. Fencing a server closes the connections of the operator's account, and an ended probe looks like a dead
  * server.
  */
-function movingToProbeUser(connection: Connection, { username, password }: Login): Connection {
+function movingToProbeUser(connection: RedisConnection, { username, password }: Login): RedisConnection {
   let login: 'due' | 'done' = 'due';
   // From Redis 7.2 on, a refused login gets no answer while other answers are pending.
   let unanswered = 0;
@@ -209,13 +209,13 @@ export async function probeOnNewConnection(
   return { outcome: { kind: 'refused', error: `${LOCKED_OUT} (WRONGPASS)` }, connection: null };
 }
 
-const namedConnections = new WeakSet<Connection>();
+const namedConnections = new WeakSet<RedisConnection>();
 
 /**
  * Puts this pollux installation's id into the connection's name before the first probe, so that the nodes never
  * mistake their own probes for another installation's.
  */
-export function nameAfterTier(connection: Connection, { accounts }: ControlTarget): void {
+export function nameAfterTier(connection: RedisConnection, { accounts }: ControlTarget): void {
   if (accounts?.tier === undefined || namedConnections.has(connection)) return;
   namedConnections.add(connection);
   void connection.call(nameProbe(accounts.tier.id), NAMING_TIMEOUT_MS);

@@ -37,7 +37,7 @@ import { probeGrant } from './grant-probe.ts';
 import { loginsOf, settingsFor } from './group-access.ts';
 import { REDIS_LIMITS } from './limits.ts';
 import { withCommandsTried } from './needed-commands.ts';
-import { failed, type Step, stop } from './outcome.ts';
+import { type ActionStep, failed, stop } from './outcome.ts';
 import { Prober } from './prober.ts';
 import { type ReadStream, readStream } from './replication-stream.ts';
 import { ServerAccess } from './server-access.ts';
@@ -182,7 +182,7 @@ async function performAsVisitor(
   action: ControlAction,
   known: Known,
 ): Promise<ControlOutcome> {
-  const visit: { opening?: Promise<Step<ControlConnection>> } = {};
+  const visit: { opening?: Promise<ActionStep<ControlConnection>> } = {};
   const session = () => {
     visit.opening ??= openSession(context.settings, context.target);
     return visit.opening;

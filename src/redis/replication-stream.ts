@@ -10,7 +10,7 @@ import { messageOf } from '../core/primitives/error-message.ts';
 import type { Lineage } from '../core/primitives/identifiers.ts';
 import { encodeCommand, failure, openSocket } from './connections.ts';
 import { REDIS_LIMITS } from './limits.ts';
-import type { Answer, CallFailure } from './outcome.ts';
+import type { CallFailure, RedisAnswer } from './outcome.ts';
 
 export type StreamRequest = {
   readonly address: string;
@@ -26,7 +26,7 @@ export type StreamRequest = {
 };
 
 /** Returns the bytes that arrived in time, which may be fewer than requested. */
-export type ReadStream = (request: StreamRequest) => Promise<Answer<Buffer>>;
+export type ReadStream = (request: StreamRequest) => Promise<RedisAnswer<Buffer>>;
 
 /**
  * Collects what the server sends: one line each for AUTH, REPLCONF and PSYNC, then the stream. `ready` is
@@ -35,14 +35,14 @@ export type ReadStream = (request: StreamRequest) => Promise<Answer<Buffer>>;
 class Reader {
   readonly #request: StreamRequest;
   readonly #ready: () => void;
-  readonly #finish: (answer: Answer<Buffer>) => void;
+  readonly #finish: (answer: RedisAnswer<Buffer>) => void;
   #awaited = ['AUTH', 'REPLCONF', 'PSYNC'];
   #pending = Buffer.alloc(0);
   readonly #chunks: Buffer[] = [];
   #have = 0;
   #lineBytes = 0;
 
-  constructor(request: StreamRequest, ready: () => void, finish: (answer: Answer<Buffer>) => void) {
+  constructor(request: StreamRequest, ready: () => void, finish: (answer: RedisAnswer<Buffer>) => void) {
     this.#request = request;
     this.#ready = ready;
     this.#finish = finish;

@@ -16,11 +16,11 @@ import {
 import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import {
-  type Command,
-  type Connection,
   type Credentials,
   type OpenConnection,
   openConnection,
+  type RedisCommand,
+  type RedisConnection,
 } from './connections.ts';
 import { parseInfo, serverReport } from './info-report.ts';
 import { REDIS_LIMITS } from './limits.ts';
@@ -66,7 +66,7 @@ async function ask<Value>(
   open: OpenConnection,
   { owner, tls }: Account,
   address: string,
-  command: Command,
+  command: RedisCommand,
   read: (text: string) => Result<Value>,
 ): Promise<Result<Value>> {
   const timeoutMs = REDIS_LIMITS.controlConnectTimeoutMs;
@@ -226,7 +226,7 @@ export function createSentinelClient(
   const open = ports.openConnection ?? openConnection;
 
   const ask = async <Schema extends z.ZodType>(
-    connection: Connection,
+    connection: RedisConnection,
     sentinel: string,
     command: readonly [name: string, master?: string],
     schema: Schema,
@@ -241,7 +241,7 @@ export function createSentinelClient(
 
   const during = async <Value>(
     sentinel: string,
-    work: (connection: Connection) => Promise<Result<Value>>,
+    work: (connection: RedisConnection) => Promise<Result<Value>>,
   ): Promise<Result<Value>> => {
     const timeoutMs = REDIS_LIMITS.controlConnectTimeoutMs;
     const opened = await open({ address: sentinel, tls: options.tls, timeoutMs, credentials: options.login });
@@ -254,7 +254,7 @@ export function createSentinelClient(
   };
 
   const lookWith = async (
-    connection: Connection,
+    connection: RedisConnection,
     sentinel: string,
     name: string,
   ): Promise<Result<MasterSeen>> => {

@@ -5,13 +5,18 @@
  */
 
 import type { ConnectionOptions } from 'node:tls';
-import { isLockedOut, type Observation, type Obstacle, replicaKey } from '../core/detection/evidence.ts';
+import {
+  type ConnectionObstacle,
+  isLockedOut,
+  type Observation,
+  replicaKey,
+} from '../core/detection/evidence.ts';
 import type { WatchTarget } from '../core/leader/effects.ts';
 import type { ClockPort, TimerPort } from '../core/node/ports.ts';
 import type { Incarnation } from '../core/primitives/identifiers.ts';
 import { OWN_ACCOUNTS } from '../core/state/groups/accounts.ts';
 import { derivePassword, PROBE_USER } from './access-rules.ts';
-import type { Connection, OpenConnection } from './connections.ts';
+import type { OpenConnection, RedisConnection } from './connections.ts';
 import { blockedBy, isTurnedAway } from './dial-failures.ts';
 import { tlsOf } from './group-access.ts';
 import { REDIS_LIMITS } from './limits.ts';
@@ -35,7 +40,7 @@ type Server = {
   dialDueMs: number;
 };
 
-const SERVER_FULL: Obstacle = {
+const SERVER_FULL: ConnectionObstacle = {
   cause: 'serverFull',
   cannotSteer: true,
   detail:
@@ -117,7 +122,7 @@ export class ServerAccess {
     const { address, credentials, timeoutMs } = settings;
     const server = this.#byAddress.get(address);
     if (server === undefined || credentials === null) return this.openNew(settings);
-    const lend = (standing: StandingConnection): Connection =>
+    const lend = (standing: StandingConnection): RedisConnection =>
       standing.lend(() => server.standing === standing && this.#needsPlace(server));
     if (server.standing?.isFree() === true) {
       const lent = lend(server.standing);
@@ -140,7 +145,7 @@ export class ServerAccess {
     const standing = this.#byAddress.get(settings.address)?.standing;
     if (opened.ok || !isTurnedAway(opened.detail) || standing?.isOpen() !== true) return opened;
     if (settings.credentials?.username !== PROBE_USER) return opened;
-    return taken<Connection>({
+    return taken<RedisConnection>({
       call: (command, timeoutMs) =>
         new Promise((resolve) => {
           const stopTimer = this.#ports.timers.after(timeoutMs, () => resolve(opened));
@@ -219,7 +224,7 @@ export class ServerAccess {
     else opened.value.close();
   }
 
-  #keep(server: Server, connection: Connection): StandingConnection {
+  #keep(server: Server, connection: RedisConnection): StandingConnection {
     giveUpPlace(server);
     server.standing = new StandingConnection(connection, () => this.#probeLogin(server));
     return server.standing;

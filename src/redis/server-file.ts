@@ -22,20 +22,20 @@ import {
   WRITER_USER,
 } from './access-rules.ts';
 import type { ActionContext } from './actions/context.ts';
-import type { Command } from './connections.ts';
+import type { RedisCommand } from './connections.ts';
 import { accountCommands, type ControlConnection, upstreamLogin, withWriter } from './control-connection.ts';
 import { MIN_REPLICAS_OUT_OF_REACH } from './limits.ts';
 import { MANAGED_SETTINGS, setCommand } from './managed-settings.ts';
-import { type Step, stop, taken } from './outcome.ts';
+import { type ActionStep, stop, taken } from './outcome.ts';
 import { upstreamEndpoint } from './upstream-addresses.ts';
 
 /** Disables the writer, so that the line which it leaves in the file allows no login. */
-export const DISABLE_WRITER: Command = ['ACL', 'SETUSER', WRITER_USER, 'off', 'resetpass'];
+export const DISABLE_WRITER: RedisCommand = ['ACL', 'SETUSER', WRITER_USER, 'off', 'resetpass'];
 
-export const deleteUsers = (names: readonly string[]): readonly Command[] =>
+export const deleteUsers = (names: readonly string[]): readonly RedisCommand[] =>
   names.length === 0 ? [] : [['ACL', 'DELUSER', ...names]];
 
-export const createUsers = (users: readonly AccessEntry[]): readonly Command[] =>
+export const createUsers = (users: readonly AccessEntry[]): readonly RedisCommand[] =>
   users.map(({ name, rules }) => ['ACL', 'SETUSER', name, ...rules]);
 
 export const namesOf = (users: readonly AccessEntry[]): readonly string[] => users.map(({ name }) => name);
@@ -51,7 +51,7 @@ const savedCopyOf = ({ name, rules }: AccessEntry): AccessEntry => ({
   rules,
 });
 
-export async function readUsers(session: ControlConnection): Promise<Step<readonly AccessEntry[]>> {
+export async function readUsers(session: ControlConnection): Promise<ActionStep<readonly AccessEntry[]>> {
   const lines = await session.askForStrings(['ACL', 'LIST']);
   return lines.ok ? taken(lines.value.flatMap((line) => parseAccessEntry(line) ?? [])) : lines;
 }
@@ -60,7 +60,9 @@ export async function readUsers(session: ControlConnection): Promise<Step<readon
  * Restores users from their saved copies, and deletes the copies. Returns the users that existed already,
  * which an included file must have declared; null if there was no copy.
  */
-export async function restoreSavedUsers(session: ControlConnection): Promise<Step<IncludedUsers | null>> {
+export async function restoreSavedUsers(
+  session: ControlConnection,
+): Promise<ActionStep<IncludedUsers | null>> {
   const users = await readUsers(session);
   if (!users.ok) return users;
   const copies = users.value.filter(({ name }) => isSavedUser(name));
@@ -84,7 +86,7 @@ export type FileWrite = {
    * The commands that write the files, to be run in one transaction. Afterwards the users in memory are the same as
    * before.
    */
-  readonly commands: readonly Command[];
+  readonly commands: readonly RedisCommand[];
   /** Users that are deleted during the write, which closes their connections. */
   readonly leftOut: readonly AccessEntry[];
 };
@@ -93,7 +95,7 @@ export type FileWrite = {
 export async function planFileWrite(
   session: ControlConnection,
   isIncluded: (name: string) => boolean,
-): Promise<Step<FileWrite>> {
+): Promise<ActionStep<FileWrite>> {
   const [setting, users] = await Promise.all([
     session.askForStrings(['CONFIG', 'GET', 'aclfile']),
     readUsers(session),
@@ -121,7 +123,7 @@ const WRITE_ADVICE: readonly (readonly [error: RegExp, advice: string])[] = [
 ];
 
 /** Maps the error of a file write to a specific code, and adds advice. */
-export function explainWrite(written: Step<unknown>): Step<null> {
+export function explainWrite(written: ActionStep<unknown>): ActionStep<null> {
   if (written.ok) return taken(null);
   const { code, detail } = written;
   if (code !== 'answeredError') return written;
@@ -142,8 +144,8 @@ export async function writeServerFile(
   { settings, target }: ActionContext,
   session: ControlConnection,
   { followed, first = false }: { readonly followed?: string; readonly first?: boolean },
-): Promise<Step<null>> {
-  const followAgain: Command[] = [];
+): Promise<ActionStep<null>> {
+  const followAgain: RedisCommand[] = [];
   if (followed !== undefined) {
     const master = upstreamEndpoint(target, followed);
     if (master === null) return stop('mismatch', 'badAddress', `${followed} is not host:port`);

@@ -18,7 +18,7 @@ import { type ControlConnection, openSession } from './control-connection.ts';
 import { settingsFor } from './group-access.ts';
 import { MIN_REPLICAS_OUT_OF_REACH, REDIS_LIMITS } from './limits.ts';
 import { setCommand, timeFenceSettings } from './managed-settings.ts';
-import type { Step, Stop } from './outcome.ts';
+import type { ActionStep, Stop } from './outcome.ts';
 import { readSettings } from './prepare.ts';
 import { probeOnNewConnection } from './probe.ts';
 import type { DriverLogger } from './redis-driver.ts';
@@ -134,7 +134,7 @@ async function liftOn(
 }
 
 /** Logs in as the visitor user, which takes no part in the ordering of terms, so that any leader can still fence the server. */
-function visit(settings: Settings, target: ControlTarget): Promise<Step<ControlConnection>> {
+function visit(settings: Settings, target: ControlTarget): Promise<ActionStep<ControlConnection>> {
   const { version = OWN_ACCOUNTS, fileVersion = version } = target.accounts ?? {};
   return openSession(settingsFor(settings, target), {
     ...target,

@@ -10,7 +10,7 @@
 import type { Observation, ProbeOutcome, ProbePace, ReplicaRef } from '../core/detection/evidence.ts';
 import type { WatchTarget } from '../core/leader/effects.ts';
 import type { BackgroundTimerPort, TimerPort } from '../core/node/ports.ts';
-import type { Command, Connection } from './connections.ts';
+import type { RedisCommand, RedisConnection } from './connections.ts';
 import type { DialQueue } from './dial-queue.ts';
 import type { HostChecks, HostWatch } from './host-check.ts';
 import { LIGHT_PROBE, OffsetSamples } from './light-probe.ts';
@@ -59,7 +59,7 @@ export type Watchers = {
 const LOOKS_AFTER_MS = [1, 10, 30, 70] as const;
 /** The shortest interval between two pings of a slave that owes an acknowledgement. */
 const SLAVE_PING_MS = 200;
-const PING: Command = ['PING'];
+const PING: RedisCommand = ['PING'];
 
 export class ServerWatcher {
   /** Mutable, because the target's accounts can change while the connection stays open. */
@@ -71,7 +71,7 @@ export class ServerWatcher {
   readonly #group: PacedGroup;
   readonly #host: HostWatch;
   readonly #samples = new OffsetSamples();
-  #connection: Connection | null = null;
+  #connection: RedisConnection | null = null;
   /** Whether the last attempt to connect succeeded. The next one then does not wait in the dial queue. */
   #wasConnected = false;
   readonly #dial = (): void => void this.#send(null);
@@ -224,14 +224,14 @@ export class ServerWatcher {
   }
 
   /** Sends a light probe, or a full one if `light` is null. */
-  #ask(light: Command | null): void {
+  #ask(light: RedisCommand | null): void {
     if (this.#isAsking || this.#isStopped) return;
     if (this.#connection !== null) void this.#send(light);
     else if (this.#wasConnected && !this.#isSiteLost) this.#dial();
     else if (light === null) this.#dials().add(this.#dial);
   }
 
-  async #send(light: Command | null): Promise<void> {
+  async #send(light: RedisCommand | null): Promise<void> {
     const connection = this.#connection;
     this.#isAsking = true;
     const graceMs = this.#isSlow() ? this.#all.paces.graceMs(this.#group) : 0;
@@ -244,7 +244,7 @@ export class ServerWatcher {
     this.#ask(null);
   }
 
-  async #probeLightly(connection: Connection, command: Command): Promise<void> {
+  async #probeLightly(connection: RedisConnection, command: RedisCommand): Promise<void> {
     const askedMs = this.#nowMs();
     const answer = await connection.call(command, this.#all.settings.probeTimeoutMs);
     const nowMs = this.#nowMs();
@@ -274,7 +274,7 @@ export class ServerWatcher {
     return 2 * this.#all.settings.probeIntervalMs;
   }
 
-  async #probeEstablished(connection: Connection): Promise<void> {
+  async #probeEstablished(connection: RedisConnection): Promise<void> {
     const { settings, ports } = this.#all;
     // The connection may have been opened before an upgrade enabled connection names.
     if (!this.target.watchOnly) nameAfterTier(connection, this.target);
@@ -284,7 +284,7 @@ export class ServerWatcher {
     );
   }
 
-  #ended(connection: Connection, outcome: ProbeOutcome): void {
+  #ended(connection: RedisConnection, outcome: ProbeOutcome): void {
     // A closed connection is reported by `#lost`, and must not be reported twice.
     if (this.#isStopped || outcome.kind === 'disconnected') return;
     if (!connection.isOpen() && this.#connection === connection) this.#connection = null;
@@ -308,7 +308,7 @@ export class ServerWatcher {
     connection?.onLost((error) => this.#lost(connection, error));
   }
 
-  #lost(connection: Connection, error: string): void {
+  #lost(connection: RedisConnection, error: string): void {
     if (this.#isStopped || this.#connection !== connection) return;
     this.#connection = null;
     if (this.#all.paces.isLarge()) this.#all.ports.backgroundTimers?.suspend();

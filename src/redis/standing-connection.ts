@@ -3,17 +3,17 @@
  * which can control nothing and which no new leader deletes. A control connection borrows it and logs in as it
  * would on a new connection, so the ordering of terms still applies.
  */
-import type { Command, Connection, Credentials, Reply } from './connections.ts';
+import type { Credentials, RedisCommand, RedisConnection, RedisReply } from './connections.ts';
 import { failure } from './connections.ts';
 import { REDIS_LIMITS } from './limits.ts';
-import type { Answer } from './outcome.ts';
+import type { RedisAnswer } from './outcome.ts';
 
 export type Login = NonNullable<Credentials>;
 
 const GIVEN_BACK = failure('disconnected', 'closed by this node');
 
 export class StandingConnection {
-  readonly #connection: Connection;
+  readonly #connection: RedisConnection;
   readonly #restingLogin: () => Login;
   #isLent = false;
   #unanswered = 0;
@@ -25,7 +25,7 @@ export class StandingConnection {
   /** The unanswered ping, and when the server first answered a probe after that ping was sent. */
   #ping: { overtakenMs: number | null } | null = null;
 
-  constructor(connection: Connection, restingLogin: () => Login) {
+  constructor(connection: RedisConnection, restingLogin: () => Login) {
     this.#connection = connection;
     this.#restingLogin = restingLogin;
   }
@@ -42,7 +42,7 @@ export class StandingConnection {
    * Sends a command that every user may run. The timeout is long, because a timeout closes the connection and gives
    * up this node's client slot at the server.
    */
-  ask(command: Command): Promise<Answer<Reply>> {
+  ask(command: RedisCommand): Promise<RedisAnswer<RedisReply>> {
     return this.#call(command, REDIS_LIMITS.standingAnswerTimeoutMs);
   }
 
@@ -66,7 +66,7 @@ export class StandingConnection {
   /**
    * Lends the connection. Closing the result returns it, or really closes it if `isWanted` is false by then.
    */
-  lend(isWanted: () => boolean): Connection {
+  lend(isWanted: () => boolean): RedisConnection {
     this.#isLent = true;
     let isOver = false;
     return {
@@ -102,7 +102,7 @@ export class StandingConnection {
    * From Redis 7.2 on, a refused login gets no answer while other answers are pending. So AUTH is never
    * pipelined with other commands.
    */
-  #call(command: Command, timeoutMs: number): Promise<Answer<Reply>> {
+  #call(command: RedisCommand, timeoutMs: number): Promise<RedisAnswer<RedisReply>> {
     const send = () => this.#connection.call(command, timeoutMs);
     if (command[0] !== 'AUTH') return this.#after(this.#loggedIn, send);
     // The login waits for the pending commands. This PING bounds that wait by the login's timeout.

@@ -13,7 +13,7 @@ import type { ControllingTier } from '../core/state/groups/accounts.ts';
 import { succeeds } from '../core/state/tier/succession.ts';
 import { type TierRank, tierRankSchema } from '../core/state/tier/succession-state.ts';
 import { PROBE_USER, sessionOrderOf, TIER_MARK_PREFIX } from './access-rules.ts';
-import type { Command } from './connections.ts';
+import type { RedisCommand } from './connections.ts';
 import { type Stop, stop } from './outcome.ts';
 
 /** A dead machine leaves its connections open, so a probe connection that is idle for longer is ignored. */
@@ -72,7 +72,7 @@ export function isInherited(
  * The command that names a probe connection after its pollux installation. Every user may send `HELLO`, so the
  * probe user needs no further right.
  */
-export const nameProbe = (tierId: string): Command => ['HELLO', '2', 'SETNAME', tierMark(tierId)];
+export const nameProbe = (tierId: string): RedisCommand => ['HELLO', '2', 'SETNAME', tierMark(tierId)];
 
 /**
  * A refusal if the answer to `CLIENT LIST` shows probes of another pollux installation (tier). Probes of older

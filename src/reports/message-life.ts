@@ -1,11 +1,11 @@
 /** A message's life in words, for the command line and the console. */
 import { counted } from '../core/primitives/figure-text.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
-import type { Delivery, MessageLife } from '../core/primitives/message-life.ts';
+import type { DeliveryStatus, MessageLife } from '../core/primitives/message-life.ts';
 import { exactDuration } from '../core/primitives/quantities.ts';
 import { openTable } from '../core/primitives/unknown-values.ts';
 
-export const DELIVERY_WORDS: Readonly<Record<Delivery['state'], string>> = openTable(
+export const DELIVERY_WORDS: Readonly<Record<DeliveryStatus['state'], string>> = openTable(
   {
     waiting: 'waits',
     held: 'is held',
@@ -43,7 +43,7 @@ export function storedText({
 }
 
 /** What is known beyond the state. */
-export function deliveryText({ state, member, failures, reason, note }: Delivery): string {
+export function deliveryText({ state, member, failures, reason, note }: DeliveryStatus): string {
   const who =
     member !== null
       ? `${state === 'held' ? 'by' : 'last at'} ${member}`

@@ -1,6 +1,6 @@
 /** Addresses of the console's pages. They are URL fragments, so a node serves one file and every view has a link. */
 import type { BrokerKind } from '../core/primitives/broker-kinds.ts';
-export type Place = { readonly path: readonly string[]; readonly query: URLSearchParams };
+export type ConsoleLocation = { readonly path: readonly string[]; readonly query: URLSearchParams };
 
 function decoded(part: string): string {
   try {
@@ -11,7 +11,7 @@ function decoded(part: string): string {
   }
 }
 
-export function placeOf(hash: string): Place {
+export function placeOf(hash: string): ConsoleLocation {
   const [path = '', ...query] = hash.replace(/^#/, '').split('?');
   return {
     path: path.split('/').filter(Boolean).map(decoded),
@@ -54,9 +54,9 @@ export const topicLinkOf = (of: {
 }): string =>
   of.kind === 'rocketmq' ? rocketmqTopicLink(of.topic) : topicLink({ cluster: of.cluster, name: of.topic });
 
-export type FlowName = { readonly cluster: string; readonly topic: string; readonly consumerGroup: string };
+export type LinkedFlow = { readonly cluster: string; readonly topic: string; readonly consumerGroup: string };
 
-export const flowLink = ({ cluster, topic, consumerGroup }: FlowName): string =>
+export const flowLink = ({ cluster, topic, consumerGroup }: LinkedFlow): string =>
   linkTo(['consumers', cluster, topic, consumerGroup]);
 
-export const deadLettersLink = (flow: FlowName): string => `${flowLink(flow)}/dead-letters`;
+export const deadLettersLink = (flow: LinkedFlow): string => `${flowLink(flow)}/dead-letters`;

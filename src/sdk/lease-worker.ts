@@ -7,11 +7,11 @@ import { RENEW } from '../core/streams/ownership-scripts.ts';
 import type { StandbyMessage } from './lease-standby.ts';
 import { pause } from './limits.ts';
 import type { StandbyPlan } from './ports.ts';
-import { type Connection, openConnection } from './redis-connection.ts';
+import { type ClientConnection, openConnection } from './redis-connection.ts';
 
 /** True if all queues are still the member's, and the slaves have the renewal. */
 async function renew(
-  { redis }: Connection,
+  { redis }: ClientConnection,
   { keys, values, waitCount, waitMs }: StandbyPlan,
 ): Promise<boolean> {
   const answers = await redis.call('EVAL', [RENEW, keys.length, ...keys, ...values]);
@@ -22,7 +22,7 @@ async function renew(
 async function standBy({ plan, password, tls, renewedAt }: StandbyMessage, over: AbortSignal): Promise<void> {
   if (plan === null) return;
   const untilMs = performance.now() + plan.forMs;
-  let connection: Connection | undefined;
+  let connection: ClientConnection | undefined;
   over.addEventListener('abort', () => connection?.close());
   await pause(plan.afterMs, over);
   while (!over.aborted && performance.now() < untilMs) {

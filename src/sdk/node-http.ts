@@ -40,7 +40,7 @@ export type NodeQuestion<Answer> = {
   readonly fetch?: typeof fetch;
 };
 
-export type NodeAnswer<Answer> =
+export type NodeResponse<Answer> =
   | { readonly kind: 'answered'; readonly answer: Answer }
   | { readonly kind: 'refused'; readonly refusal: Refusal }
   /** `mayHaveActed`: the request may have reached the node, so a change may have been made. */
@@ -99,9 +99,9 @@ export function requestPartsOf(
 export async function askNode<Answer>(
   node: string,
   question: NodeQuestion<Answer>,
-): Promise<NodeAnswer<Answer>> {
+): Promise<NodeResponse<Answer>> {
   const { method, path, body, schema, timeoutMs, headers, fetch = resolvingFetch } = question;
-  const unreachable = (detail: string, mayHaveActed = true): NodeAnswer<Answer> => ({
+  const unreachable = (detail: string, mayHaveActed = true): NodeResponse<Answer> => ({
     kind: 'unreachable',
     detail: `${node}: ${detail}`,
     mayHaveActed,

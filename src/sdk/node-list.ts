@@ -1,16 +1,16 @@
 /** The nodes of one client: their order, hedged requests to the next node, and backoff for nodes that are down. */
 import { setMaxListeners } from 'node:events';
 import { SDK_LIMITS } from './limits.ts';
-import { askNode, type NodeAnswer, type NodeQuestion } from './node-http.ts';
+import { askNode, type NodeQuestion, type NodeResponse } from './node-http.ts';
 import { untraced } from './tracing/open-telemetry.ts';
 
 type Outage = { readonly sinceMs: number; readonly nextTryMs: number; readonly detail: string };
 
 type Search<Answer> = {
   /** `turn` is 0 for the first node. */
-  readonly ask: (node: string, turn: number, signal: AbortSignal) => Promise<NodeAnswer<Answer>>;
+  readonly ask: (node: string, turn: number, signal: AbortSignal) => Promise<NodeResponse<Answer>>;
   /** Judges an answer. True ends the search, and makes this node the first one to be asked next time. */
-  readonly isFinal: (asked: NodeAnswer<Answer>, node: string) => boolean;
+  readonly isFinal: (asked: NodeResponse<Answer>, node: string) => boolean;
   /** How long a node is waited for before the next one is asked too. */
   readonly hedgeAfterMs: (turn: number) => number;
   /** True if the answers so far are enough, once every node has been asked and waited for. */
@@ -38,7 +38,7 @@ export class NodeList {
    * Asks a node, unless it is down and in backoff. The backoff grows with the length of the outage, not with the
    * number of requests. So many topics cost no more requests than one, and the end of a short outage is noticed soon.
    */
-  async ask<Answer>(node: string, question: NodeQuestion<Answer>): Promise<NodeAnswer<Answer>> {
+  async ask<Answer>(node: string, question: NodeQuestion<Answer>): Promise<NodeResponse<Answer>> {
     const outage = this.#outages.get(node);
     const nowMs = performance.now();
     // Forget an old outage. The node may be back, and the next failover may need it for many topics at once.

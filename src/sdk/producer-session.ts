@@ -12,7 +12,7 @@ import type { SdkListener } from './sdk-event.ts';
 import { SendFailures } from './send-failures.ts';
 import type { SendOutcome } from './send-outcome.ts';
 import { SendQueue } from './send-queue.ts';
-import { type Meter, Session } from './session.ts';
+import { type ClientMeter, Session } from './session.ts';
 import { systemTier, systemTime } from './system-ports.ts';
 import { WriteGrants } from './write-grants.ts';
 
@@ -26,7 +26,7 @@ const unconfirmed = (why: string): string =>
   `The tier has not confirmed that it delivers delayed messages. ${why}`;
 
 export class ProducerSession {
-  readonly meter: Meter;
+  readonly meter: ClientMeter;
   readonly grants: WriteGrants;
   /** The topics for which the last report had no grant. */
   deniedTopics: readonly string[] = [];

@@ -15,7 +15,7 @@ import { idOf, readMessage, readOptions, readSignal, wrongInput } from './produc
 import { ProducerSession } from './producer-session.ts';
 import { RouteClient, type RouteClientOptions } from './route-client.ts';
 import { type SdkListener, shielded } from './sdk-event.ts';
-import { type Call, type Send, SendAttempts } from './send-attempts.ts';
+import { type Send, SendAttempts, type SendCall } from './send-attempts.ts';
 import { ABORTED, CLOSED, type SendOutcome, type SendRefusal } from './send-outcome.ts';
 import type { SendQueue } from './send-queue.ts';
 import { onAbort, unlessAborted } from './signals.ts';
@@ -264,7 +264,7 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
 
   async #awaitTurn(
     queue: SendQueue,
-    { topic, sends, deadlineMs, signal }: Call,
+    { topic, sends, deadlineMs, signal }: SendCall,
   ): Promise<SendRefusal | null> {
     if (this.#closing.signal.aborted) return CLOSED;
     if (queue.awaitsRoute) void untraced(() => this.#attempts.freshRoute(topic, null));
@@ -301,7 +301,7 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
   }
 
   /** Validates the JSON that consumers will get, so that the schema refuses here whatever it would refuse there. */
-  async #validate({ sends, signal }: Call, schema: StandardSchemaV1): Promise<SendRefusal | null> {
+  async #validate({ sends, signal }: SendCall, schema: StandardSchemaV1): Promise<SendRefusal | null> {
     const checks = sends.map(({ message }) => parseBody(schema, String(message.body)));
     if (checks.every((check): check is Result<unknown> => 'ok' in check)) return firstRefusal(checks);
     const late = new AbortController();
@@ -314,7 +314,7 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
     return this.#closing.signal.aborted ? CLOSED : ABORTED;
   }
 
-  #conclude({ topic, signal }: Call, send: Send, durationMs: number): SendOutcome {
+  #conclude({ topic, signal }: SendCall, send: Send, durationMs: number): SendOutcome {
     const outcome = must(send.outcome, 'attempts end with an outcome');
     const end = outcome.kind === 'acknowledged' ? 'succeeded' : 'failed';
     this.#session.meter.record(end, durationMs, send.message.encoded.bytes);

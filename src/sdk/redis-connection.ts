@@ -22,7 +22,7 @@ type ConnectionTarget = {
   readonly name: string | null;
 };
 
-export type Connection = {
+export type ClientConnection = {
   readonly redis: Redis;
   isOpen(): boolean;
   /** How often ioredis has connected. More than once means that a reply may come from another TCP connection. */
@@ -34,7 +34,7 @@ export type Connection = {
 };
 
 type Opened =
-  | { readonly kind: 'opened'; readonly connection: Connection }
+  | { readonly kind: 'opened'; readonly connection: ClientConnection }
   /** `reply` is the server's error if it refused the login. */
   | { readonly kind: 'failed'; readonly detail: string; readonly reply: string | null };
 
@@ -130,7 +130,7 @@ export async function openConnection(target: ConnectionTarget): Promise<Opened> 
   };
 }
 
-export type Reply = readonly [error: Error | null, value: unknown];
+export type PipelineReply = readonly [error: Error | null, value: unknown];
 
 type FlatCommand = { readonly command: string; readonly words: readonly (string | Buffer)[] };
 
@@ -164,16 +164,16 @@ function encode(commands: readonly FlatCommand[]): string | Buffer {
  * a producer's work. So ioredis only reads the replies here, and passes each to the next entry of its `commandQueue`.
  */
 export function sendTogether(
-  { redis }: Connection,
+  { redis }: ClientConnection,
   commands: readonly FlatCommand[],
-): Promise<readonly Reply[]> {
+): Promise<readonly PipelineReply[]> {
   const { stream, status, commandQueue } = redis;
   if (status !== 'ready' || !stream.writable)
     return Promise.resolve(commands.map(() => [new Error('the connection was closed'), null]));
   const encoded = encode(commands);
   return new Promise((resolve) => {
-    const replies: Reply[] = [];
-    const take = (reply: Reply): void => {
+    const replies: PipelineReply[] = [];
+    const take = (reply: PipelineReply): void => {
       if (replies.push(reply) === commands.length) resolve(replies);
     };
     const command = {

@@ -12,7 +12,7 @@ const PAUSE_AFTER_NEWS_SHARE = 0.125;
 /** Writes to one topic that began in the same turn of the event loop. They share a timer. */
 type Watch = { writes: number; readonly settled: () => void };
 
-export class RouteNews {
+export class RouteWatcher {
   readonly #routes: RouteClient;
   readonly #onNews: (route: RouteAnswer) => void;
   readonly #closing: AbortSignal;

@@ -22,7 +22,7 @@ import { PASSING_REFUSALS } from './node-http.ts';
 import { type CheckedMessage, wrongInput } from './producer-input.ts';
 import type { ProducerSession } from './producer-session.ts';
 import type { RouteClient } from './route-client.ts';
-import { RouteNews } from './route-news.ts';
+import { RouteWatcher } from './route-news.ts';
 import { ABORTED, CLOSED, type SendOutcome, type SendRefusal } from './send-outcome.ts';
 import { unlessAborted } from './signals.ts';
 import type { WriteAttempt, WriteChannel, WriteRequest } from './write-channel.ts';
@@ -37,7 +37,7 @@ export type Send = {
 };
 
 /** One call of `send` or `sendBatch`. */
-export type Call = {
+export type SendCall = {
   readonly topic: string;
   readonly sends: readonly Send[];
   /** The round-robin counter that chooses the queue for this call's messages without a key. */
@@ -66,7 +66,7 @@ export class SendAttempts {
   readonly #settings: Settings;
   readonly #channels: GroupChannels;
   readonly #external: ExternalWriters;
-  readonly #news: RouteNews;
+  readonly #news: RouteWatcher;
   readonly #topicsInUse = new Set<string>();
   /**
    * When an up-to-date node returned each route. It uses the wall clock, which keeps running while a machine sleeps.
@@ -84,7 +84,7 @@ export class SendAttempts {
     this.#settings = settings;
     this.#channels = new GroupChannels(settings);
     this.#external = new ExternalWriters(settings.external);
-    this.#news = new RouteNews(routes, (route) => this.#learn(route), settings.closing);
+    this.#news = new RouteWatcher(routes, (route) => this.#learn(route), settings.closing);
     const poll = setInterval(() => this.#pollRoutes(), settings.routePollMs).unref();
     settings.closing.addEventListener('abort', () => {
       clearInterval(poll);
@@ -94,7 +94,7 @@ export class SendAttempts {
   }
 
   /** Gives every message of the call its outcome. Never rejects. */
-  async run(call: Call): Promise<void> {
+  async run(call: SendCall): Promise<void> {
     const { topic, signal } = call;
     const { closing } = this.#settings;
     const isOver = (): boolean => closing.aborted || signal?.aborted === true;
@@ -137,7 +137,7 @@ export class SendAttempts {
    * Makes one attempt for each message. Those for one broker group use one connection, so that they share a WAIT, unless
    * another connection has earlier writes of a message's key.
    */
-  #attempt(call: Call, sends: readonly Send[], route: RouteAnswer): Promise<unknown> {
+  #attempt(call: SendCall, sends: readonly Send[], route: RouteAnswer): Promise<unknown> {
     const cluster = route.external?.clusters.find(({ writable }) => writable);
     if (cluster !== undefined && allowsWrites(route.permission))
       return this.#attemptExternal(call, sends, route, cluster);
@@ -173,7 +173,7 @@ export class SendAttempts {
   }
 
   async #attemptExternal(
-    call: Call,
+    call: SendCall,
     sends: readonly Send[],
     route: RouteAnswer,
     cluster: RouteCluster,
@@ -211,7 +211,7 @@ export class SendAttempts {
     }
   }
 
-  #choose({ turn, full }: Call, { message: { key } }: Send, route: RouteAnswer): Result<QueueChoice> {
+  #choose({ turn, full }: SendCall, { message: { key } }: Send, route: RouteAnswer): Result<QueueChoice> {
     const failed = this.#channels.recentlyFailed();
     if (full === null) return chooseQueue({ route, key, turn, avoided: failed });
     for (const avoided of [new Set([...failed, ...full.keys()]), new Set(full.keys())]) {
@@ -224,7 +224,7 @@ export class SendAttempts {
   }
 
   #write(
-    call: Call,
+    call: SendCall,
     send: Send,
     channel: WriteChannel,
     queue: number,
@@ -241,7 +241,7 @@ export class SendAttempts {
   }
 
   #judge(
-    call: Call,
+    call: SendCall,
     send: Send,
     group: string,
     attempt: Exclude<WriteAttempt, { kind: 'acknowledged' }>,

@@ -5,7 +5,7 @@ import type { SendRefusal } from './send-outcome.ts';
 import { onAbort } from './signals.ts';
 
 /** Null lets the send pass. */
-export type Admission = SendRefusal | 'aborted' | 'closed' | null;
+export type SendAdmission = SendRefusal | 'aborted' | 'closed' | null;
 
 export type Turn = {
   readonly messages: number;
@@ -15,7 +15,7 @@ export type Turn = {
   readonly signal: AbortSignal | undefined;
 };
 
-type Waiting = Turn & { end(admission: Admission): void };
+type Waiting = Turn & { end(admission: SendAdmission): void };
 
 /** The wait for the first route needs no timeout of its own, because no message can be written without a route. */
 const AWAITING_ROUTE = Number.POSITIVE_INFINITY;
@@ -80,7 +80,7 @@ export class SendQueue {
     return this.#waiting.size === 0 && this.#tryTake(messages, nowMs) === 0;
   }
 
-  wait(turn: Turn): Promise<Admission> {
+  wait(turn: Turn): Promise<SendAdmission> {
     return new Promise((resolve) => {
       let forget: (() => void) | undefined;
       const waiting: Waiting = {

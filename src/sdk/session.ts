@@ -21,7 +21,7 @@ import type { TierPort, TimePort } from './ports.ts';
 export const SDK_VERSION = '0.5.0';
 
 /** Counts the sends of a producer, or the handlers of a consumer. */
-export class Meter {
+export class ClientMeter {
   readonly #totals = { succeeded: 0, failed: 0, retried: 0, deadLetters: 0 };
   #slow = 0;
   readonly #durationMs = new Array<number>(BUCKETS.durationMs.length + 1).fill(0);
@@ -75,7 +75,7 @@ type SessionPorts = { readonly time: TimePort; readonly tier: Pick<TierPort, 're
 
 export class Session {
   readonly id: string;
-  readonly meter = new Meter();
+  readonly meter = new ClientMeter();
   readonly pacers = new Pacers(() => this.reportNow());
   readonly #settings: SessionSettings;
   readonly #ports: SessionPorts;

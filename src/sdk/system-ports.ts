@@ -13,7 +13,7 @@ import { SDK_LIMITS } from './limits.ts';
 import { askNode, type NodeAccess, PASSING_REFUSALS, requestPartsOf } from './node-http.ts';
 import { NodeList } from './node-list.ts';
 import type { BrokerAnswer, BrokerLink, BrokerReply, OpenBrokerLink, TierPort, TimePort } from './ports.ts';
-import { type Connection, classifyError, openConnection } from './redis-connection.ts';
+import { type ClientConnection, classifyError, openConnection } from './redis-connection.ts';
 import type { RouteClient } from './route-client.ts';
 
 /** With `isBackground`, timers and requests do not keep the process alive. */
@@ -114,7 +114,7 @@ export const systemLinks =
       : { kind: 'refused', detail: opened.reply };
   };
 
-function linkOver({ redis, close }: Connection): BrokerLink {
+function linkOver({ redis, close }: ClientConnection): BrokerLink {
   const answered = (value: unknown): BrokerAnswer<BrokerReply> => ({
     kind: 'answered',
     value: value as BrokerReply,

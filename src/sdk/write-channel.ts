@@ -13,11 +13,11 @@ import { messageOf } from '../core/primitives/error-message.ts';
 import { SDK_LIMITS } from './limits.ts';
 import type { MemoryGauge } from './memory-gauge.ts';
 import {
-  type Connection,
+  type ClientConnection,
   classifyError,
   isDenial,
   openConnection,
-  type Reply,
+  type PipelineReply,
   sendTogether,
 } from './redis-connection.ts';
 import { onAbort } from './signals.ts';
@@ -83,7 +83,7 @@ export class WriteChannel {
   #queue: Pending[] = [];
   /** Writes that were sent to the master, and wait for enough replicas. */
   #written: Pending[] = [];
-  #connection: Connection | null = null;
+  #connection: ClientConnection | null = null;
   /** The keys of the writes in `#queue` and `#written`. An aborted write counts, because it may still be on its way. */
   readonly #keys = new Set<string>();
   #busySinceMs: number | null = null;
@@ -244,7 +244,7 @@ export class WriteChannel {
     for (const { key } of [...this.#written, ...this.#queue]) if (key !== undefined) this.#keys.add(key);
   }
 
-  async #round(connection: Connection): Promise<void> {
+  async #round(connection: ClientConnection): Promise<void> {
     this.#dropExpired();
     if (this.#queue.length > 0 && !this.#memory.covers(this.#callAt(0).bytes, performance.now())) {
       const read = this.#readMemory(connection);
@@ -297,7 +297,7 @@ export class WriteChannel {
    * Reads the server's memory use. An error of INFO is ignored: it either recurs at the write, or is no reason to
    * refuse the write.
    */
-  async #readMemory({ redis }: Connection): Promise<void> {
+  async #readMemory({ redis }: ClientConnection): Promise<void> {
     this.#memory.read(await redis.info('memory').catch(() => ''), performance.now());
   }
 
@@ -351,7 +351,7 @@ export class WriteChannel {
   }
 
   /** Processes the XADD replies in order, then the reply of WAIT. A closed channel ignores its replies. */
-  #takeReplies(batch: readonly Pending[], replies: readonly Reply[], sentMs: number): void {
+  #takeReplies(batch: readonly Pending[], replies: readonly PipelineReply[], sentMs: number): void {
     if (this.#state === 'closed') return;
     let deposed: string | null = null;
     const short: Pending[] = [];

@@ -14,19 +14,19 @@ import { grantOf } from '../core/state/tier/tokens.ts';
 import type { Account } from '../net/inbound/budget.ts';
 import { LONGEST_PAUSE_MS } from './commands/client.ts';
 import {
-  type Call,
-  type Command,
-  type ListenerView,
   NO_PERMISSION,
+  type SentinelCall,
+  type SentinelCommand,
+  type SentinelListenerView,
   unknownSubcommand,
   wrongNumber,
 } from './commands/command.ts';
 import { COMMANDS, SUBCOMMANDS } from './commands/command-table.ts';
-import { error, type Reply } from './reply.ts';
+import { error, type SentinelReply } from './reply.ts';
 import { encodeReply, type Subscriber, subscriberKey } from './reply-codec.ts';
 import { RequestReader } from './request-reader.ts';
 import { isRevoked, runWithCurrentTokens } from './token-logins.ts';
-import { type SentinelUser, type Session, subscriptionsOf } from './users.ts';
+import { type SentinelSession, type SentinelUser, subscriptionsOf } from './users.ts';
 
 /** The user of a client that has not logged in. It may only call commands that need no login. */
 const NOBODY: SentinelUser = { name: '', groups: [], idc: null, operator: null };
@@ -35,11 +35,11 @@ const NO_LOGIN = error('NOAUTH Authentication required.');
 const SHOWN_CHARACTERS = 128;
 
 /** Keyed by the word after `SENTINEL`, so that no request has to concatenate names. */
-const BARE_SUBCOMMANDS: ReadonlyMap<string, Command> = new Map(
+const BARE_SUBCOMMANDS: ReadonlyMap<string, SentinelCommand> = new Map(
   [...SUBCOMMANDS].map(([name, command]) => [name.slice('sentinel|'.length), command]),
 );
 
-type Found = { readonly command: Command; readonly words: readonly string[] };
+type Found = { readonly command: SentinelCommand; readonly words: readonly string[] };
 
 const OPERATIONS: ReadonlyMap<string, Permission> = new Map(Object.entries(SENTINEL_OPERATIONS));
 
@@ -54,10 +54,10 @@ const isPermitted = ({ token }: SentinelUser, permission: Permission): boolean =
 /** Only the first word is logged, because later ones may be a password. */
 function audited(
   operation: string,
-  { listener, session, words }: Call,
-  running: Reply | Promise<Reply>,
-): Reply | Promise<Reply> {
-  const record = (reply: Reply): Reply => {
+  { listener, session, words }: SentinelCall,
+  running: SentinelReply | Promise<SentinelReply>,
+): SentinelReply | Promise<SentinelReply> {
+  const record = (reply: SentinelReply): SentinelReply => {
     listener.audit(session, {
       operation,
       target: auditedName(words[0] ?? ''),
@@ -70,10 +70,10 @@ function audited(
 
 /** Finds the command of a request and runs it, if this client may call it now and with this number of words. */
 export function dispatch(
-  listener: ListenerView,
-  session: Session,
+  listener: SentinelListenerView,
+  session: SentinelSession,
   request: readonly string[],
-): Reply | Promise<Reply> {
+): SentinelReply | Promise<SentinelReply> {
   const found = find(request);
   if ('kind' in found) return session.user === null ? NO_LOGIN : found;
   const { command, words } = found;
@@ -89,7 +89,7 @@ export function dispatch(
       `ERR Can't execute '${command.name}': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET are allowed in this context`,
     );
   }
-  const call: Call = { listener, session, user: session.user ?? NOBODY, words };
+  const call: SentinelCall = { listener, session, user: session.user ?? NOBODY, words };
   const { pause, held, clock, totals } = listener;
   totals.commands += 1;
   if (!isPermitted(call.user, permission)) return NO_PERMISSION;
@@ -102,7 +102,7 @@ export function dispatch(
     .then(() => runWithCurrentTokens(command, permission, call));
 }
 
-function find(request: readonly string[]): Found | Reply {
+function find(request: readonly string[]): Found | SentinelReply {
   const name = request[0] ?? '';
   const lower = name.toLowerCase();
   if (lower === 'sentinel') return findSubcommand(request);
@@ -117,7 +117,7 @@ function find(request: readonly string[]): Found | Reply {
   );
 }
 
-function findSubcommand(request: readonly string[]): Found | Reply {
+function findSubcommand(request: readonly string[]): Found | SentinelReply {
   const name = request[1];
   if (name === undefined) return wrongNumber('sentinel');
   const command = BARE_SUBCOMMANDS.get(name.toLowerCase());
@@ -135,13 +135,13 @@ const BUG = error('ERR this node met a bug of its own; its log says more');
 
 type ConnectionPorts = {
   readonly account: Account;
-  readonly listener: ListenerView;
+  readonly listener: SentinelListenerView;
   readonly onBug: (error: Error, command: string) => void;
   readonly onEnd: () => void;
 };
 
-export class Connection {
-  readonly session: Session;
+export class SentinelConnection {
+  readonly session: SentinelSession;
   readonly #socket: Socket;
   readonly #ports: ConnectionPorts;
   readonly #reader = new RequestReader();
@@ -153,7 +153,7 @@ export class Connection {
   #isFull = false;
   #subscriber: (Subscriber & { readonly key: string }) | null = null;
 
-  constructor(socket: Socket, session: Session, ports: ConnectionPorts) {
+  constructor(socket: Socket, session: SentinelSession, ports: ConnectionPorts) {
     this.session = session;
     this.#socket = socket;
     this.#ports = ports;
@@ -234,7 +234,7 @@ export class Connection {
     this.#account.measure();
   }
 
-  #run(words: readonly string[]): Reply | Promise<Reply> {
+  #run(words: readonly string[]): SentinelReply | Promise<SentinelReply> {
     const { rates } = this.#ports.listener;
     const token = this.session.user?.token;
     const excess =
@@ -248,7 +248,7 @@ export class Connection {
     }
   }
 
-  #await(reply: Promise<Reply>): void {
+  #await(reply: Promise<SentinelReply>): void {
     this.#isBusy = true;
     reply
       .catch((cause: unknown) => this.#bug(cause, this.session.lastCommand))
@@ -259,7 +259,7 @@ export class Connection {
       });
   }
 
-  #bug(cause: unknown, command = ''): Reply {
+  #bug(cause: unknown, command = ''): SentinelReply {
     this.#ports.onBug(cause instanceof Error ? cause : new Error(String(cause)), command);
     return BUG;
   }
@@ -268,7 +268,7 @@ export class Connection {
    * Encodes a reply, and refreshes the cached state: the command may have changed the login or the
    * subscriptions.
    */
-  #encoded(reply: Reply): string {
+  #encoded(reply: SentinelReply): string {
     if (reply.kind === 'error') this.#ports.listener.totals.errors += 1;
     // A user without a password accepts any, so a wrong token shows only here.
     if (reply === NO_PERMISSION)

@@ -12,9 +12,9 @@ import { grantOf } from '../core/state/tier/tokens.ts';
 import type { Account } from '../net/inbound/budget.ts';
 import { Entrance } from '../net/inbound/entrance.ts';
 import { sharedJobs } from '../platform/turns.ts';
-import type { ListenerView } from './commands/command.ts';
+import type { SentinelListenerView } from './commands/command.ts';
 import { provesAnyMaster } from './commands/discovery.ts';
-import { Connection } from './connection.ts';
+import { SentinelConnection } from './connection.ts';
 import type { Publication } from './events/group-events.ts';
 import { GroupWatch } from './events/group-watch.ts';
 import { StaleWatch } from './events/stale-watch.ts';
@@ -22,13 +22,13 @@ import { isDetector, SwitchNotices } from './events/switch-notices.ts';
 import { GroupDirectory } from './group-directory.ts';
 import { HeldReplies } from './held-replies.ts';
 import type { SentinelListenerOptions, SentinelListenerPorts } from './ports.ts';
-import { Sightings } from './ports.ts';
+import { ServerSightings } from './ports.ts';
 import { quorumOf } from './records.ts';
 import { messageText } from './reply-codec.ts';
-import type { SentinelUser, Session } from './users.ts';
+import type { SentinelSession, SentinelUser } from './users.ts';
 import { UserRegistry } from './users.ts';
 
-const actorOf = ({ address, user }: Session): Actor => ({
+const actorOf = ({ address, user }: SentinelSession): Actor => ({
   who: user?.token?.id ?? user?.name ?? null,
   role: user?.token === undefined ? null : grantOf(user.token).role,
   address: address.slice(0, address.lastIndexOf(':')),
@@ -47,8 +47,8 @@ const KEEP_ALIVE_MS = 60_000;
 function viewOf(
   options: SentinelListenerOptions,
   { nodeApi, clock, sentinels, idcOfAddress, guard }: SentinelListenerPorts,
-  connections: ReadonlyMap<number, Connection>,
-): ListenerView {
+  connections: ReadonlyMap<number, SentinelConnection>,
+): SentinelListenerView {
   return {
     options,
     nodeApi,
@@ -59,7 +59,7 @@ function viewOf(
     rates: guard.rates,
     tokenBarrier: new TokenBarrier(nodeApi),
     directory: new GroupDirectory(options.defaultCluster),
-    sightings: new Sightings(nodeApi, options.self),
+    sightings: new ServerSightings(nodeApi, options.self),
     held: new HeldReplies(clock),
     share: sharedJobs(),
     startedMs: clock.now().monotonicMs,
@@ -82,16 +82,16 @@ function viewOf(
 const NEEDS_TLS = '-ERR this node accepts only TLS connections; switch TLS on in the client\r\n';
 
 function serverOf(
-  listener: ListenerView,
+  listener: SentinelListenerView,
   { guard, onBug }: SentinelListenerPorts,
-  connections: Map<number, Connection>,
+  connections: Map<number, SentinelConnection>,
 ): { readonly server: Server; readonly entrance: Entrance } {
   const { totals, options } = listener;
-  const serve = (socket: Socket, account: Account): Connection => {
+  const serve = (socket: Socket, account: Account): SentinelConnection => {
     totals.connections += 1;
     const id = totals.connections;
     const onEnd = (): void => void connections.delete(id);
-    const connection = new Connection(socket, sessionOf(id, socket, listener), {
+    const connection = new SentinelConnection(socket, sessionOf(id, socket, listener), {
       listener,
       account,
       onBug,
@@ -115,7 +115,7 @@ export function createSentinelListener(
   ports: SentinelListenerPorts,
 ): SentinelListener {
   const { nodeApi, clock, onBug } = ports;
-  const connections = new Map<number, Connection>();
+  const connections = new Map<number, SentinelConnection>();
   const listener = viewOf(options, ports, connections);
   const { directory, sightings } = listener;
   const { server, entrance } = serverOf(listener, ports, connections);
@@ -173,8 +173,8 @@ export function createSentinelListener(
 }
 
 const noticesOf = (
-  connections: ReadonlyMap<number, Connection>,
-  { nodeApi, options }: ListenerView,
+  connections: ReadonlyMap<number, SentinelConnection>,
+  { nodeApi, options }: SentinelListenerView,
 ): SwitchNotices =>
   new SwitchNotices({
     isLeader: () => nodeApi.status().role === 'leader',
@@ -203,7 +203,7 @@ function provenMasters(nodeApi: NodeApi): ReadonlySet<string> {
 }
 
 /** Tells the users who see no proven master. Each list of groups is checked once, however many clients have it. */
-function unservedUsers(listener: ListenerView): (user: SentinelUser) => boolean {
+function unservedUsers(listener: SentinelListenerView): (user: SentinelUser) => boolean {
   const known = new Map<SentinelUser['groups'], boolean>();
   return (user) => {
     const isUnserved = known.get(user.groups) ?? !provesAnyMaster({ listener, user });
@@ -212,7 +212,7 @@ function unservedUsers(listener: ListenerView): (user: SentinelUser) => boolean 
   };
 }
 
-function sessionOf(id: number, socket: Socket, listener: ListenerView): Session {
+function sessionOf(id: number, socket: Socket, listener: SentinelListenerView): SentinelSession {
   const nowMs = listener.clock.now().monotonicMs;
   return {
     id,
@@ -234,7 +234,7 @@ function sessionOf(id: number, socket: Socket, listener: ListenerView): Session 
 }
 
 /** Sends events to all subscribers. Clients with the same subscriptions share one buffer, however many there are. */
-function publishTo(connections: Iterable<Connection>, publications: readonly Publication[]): void {
+function publishTo(connections: Iterable<SentinelConnection>, publications: readonly Publication[]): void {
   const made = new Map<string, Buffer>();
   for (const connection of connections) {
     const subscriber = connection.subscriber();
@@ -250,7 +250,7 @@ function publishTo(connections: Iterable<Connection>, publications: readonly Pub
  * consensus, which runs on the same thread.
  */
 function endSubscribers(
-  connections: Iterable<Connection>,
+  connections: Iterable<SentinelConnection>,
   mustLeave: (user: SentinelUser) => boolean,
 ): number {
   let ended = 0;

@@ -85,7 +85,7 @@ export type Sighting = {
  * reached the server. Otherwise, as at a witness without access to the brokers, the newest evidence of
  * another node is used.
  */
-export class Sightings {
+export class ServerSightings {
   readonly #nodeApi: NodeApi;
   readonly #self: NodeName;
 

@@ -5,13 +5,13 @@ import { matchesGlob } from '../core/primitives/glob.ts';
 import type { Steps } from '../core/primitives/steps.ts';
 import { joinInSteps } from '../platform/turns.ts';
 import type { Publication } from './events/group-events.ts';
-import { bulk, type Protocol, printable, type Reply } from './reply.ts';
+import { bulk, type Protocol, printable, type SentinelReply } from './reply.ts';
 import { type SentinelUser, sees } from './users.ts';
 
 /** Replaces line breaks, which would end a RESP status or error line early. */
 const oneLine = (text: string): string => text.replace(/[\r\n]+/g, ' ');
 
-export function encodeReply(reply: Reply, protocol: Protocol): string {
+export function encodeReply(reply: SentinelReply, protocol: Protocol): string {
   switch (reply.kind) {
     case 'simple':
       return `+${oneLine(reply.text)}\r\n`;
@@ -47,15 +47,15 @@ export function encodeReply(reply: Reply, protocol: Protocol): string {
 }
 
 /** One item of an {@link encodedArray}. */
-export const encodeItem = (reply: Reply, protocol: Protocol): Buffer =>
+export const encodeItem = (reply: SentinelReply, protocol: Protocol): Buffer =>
   Buffer.from(encodeReply(reply, protocol), 'latin1');
 
 /** An array of many items. Encoding each item as it is made takes no long turn, and keeps no tree of replies. */
-export function* encodedArray(items: readonly Buffer[]): Steps<Reply> {
+export function* encodedArray(items: readonly Buffer[]): Steps<SentinelReply> {
   return { kind: 'encoded', bytes: yield* joinInSteps([Buffer.from(`*${items.length}\r\n`), ...items]) };
 }
 
-function encodeAll(replies: readonly Reply[], protocol: Protocol): string {
+function encodeAll(replies: readonly SentinelReply[], protocol: Protocol): string {
   let text = '';
   for (const reply of replies) text += encodeReply(reply, protocol);
   return text;
@@ -76,7 +76,7 @@ export const subscriberKey = ({ protocol, user, channels, patterns }: Subscriber
 /** The publications for one client, in order, once for each matching subscription. */
 export function messageText(publications: readonly Publication[], subscriber: Subscriber): string {
   const { protocol, user, channels, patterns } = subscriber;
-  const push = (items: readonly Reply[]): string => encodeReply({ kind: 'push', items }, protocol);
+  const push = (items: readonly SentinelReply[]): string => encodeReply({ kind: 'push', items }, protocol);
   let text = '';
   for (const { channel, payload, masterName } of publications) {
     if (!sees(user, masterName)) continue;

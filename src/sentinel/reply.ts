@@ -2,7 +2,7 @@
  * Replies and messages before they are encoded. A text is a string of bytes, one character a byte as in latin1. So a
  * client's own bytes come back unchanged, and lengths are right.
  */
-export type Reply =
+export type SentinelReply =
   /** `+OK` */
   | { readonly kind: 'simple'; readonly text: string }
   /** `-CODE text`; clients match the first word. */
@@ -13,31 +13,31 @@ export type Reply =
   | { readonly kind: 'verbatim'; readonly text: string }
   /** RESP2 has two nulls, and `array` is the one for arrays. RESP3 has one. */
   | { readonly kind: 'null'; readonly of: 'bulk' | 'array' }
-  | { readonly kind: 'array'; readonly items: readonly Reply[] }
+  | { readonly kind: 'array'; readonly items: readonly SentinelReply[] }
   /** A RESP3 map; in RESP2 an array of keys and values. */
-  | { readonly kind: 'map'; readonly pairs: readonly (readonly [Reply, Reply])[] }
+  | { readonly kind: 'map'; readonly pairs: readonly (readonly [SentinelReply, SentinelReply])[] }
   /** A pub/sub message: an array in RESP2, and an out-of-band push in RESP3. */
-  | { readonly kind: 'push'; readonly items: readonly Reply[] }
+  | { readonly kind: 'push'; readonly items: readonly SentinelReply[] }
   /** A large reply that is already encoded in the client's protocol. */
   | { readonly kind: 'encoded'; readonly bytes: Buffer }
   /** Several replies to one command: SUBSCRIBE answers once for each channel. */
-  | { readonly kind: 'sequence'; readonly items: readonly Reply[] };
+  | { readonly kind: 'sequence'; readonly items: readonly SentinelReply[] };
 
 export type Protocol = 2 | 3;
 
-export const simple = (text: string): Reply => ({ kind: 'simple', text });
-export const error = (text: string): Reply => ({ kind: 'error', text });
-export const integer = (value: number): Reply => ({ kind: 'integer', value });
-export const bulk = (text: string): Reply => ({ kind: 'bulk', text });
-export const verbatim = (text: string): Reply => ({ kind: 'verbatim', text });
-export const array = (items: readonly Reply[]): Reply => ({ kind: 'array', items });
-export const bulks = (texts: readonly string[]): Reply => array(texts.map(bulk));
-export const NULL_BULK: Reply = { kind: 'null', of: 'bulk' };
-export const NULL_ARRAY: Reply = { kind: 'null', of: 'array' };
-export const OK: Reply = simple('OK');
+export const simple = (text: string): SentinelReply => ({ kind: 'simple', text });
+export const error = (text: string): SentinelReply => ({ kind: 'error', text });
+export const integer = (value: number): SentinelReply => ({ kind: 'integer', value });
+export const bulk = (text: string): SentinelReply => ({ kind: 'bulk', text });
+export const verbatim = (text: string): SentinelReply => ({ kind: 'verbatim', text });
+export const array = (items: readonly SentinelReply[]): SentinelReply => ({ kind: 'array', items });
+export const bulks = (texts: readonly string[]): SentinelReply => array(texts.map(bulk));
+export const NULL_BULK: SentinelReply = { kind: 'null', of: 'bulk' };
+export const NULL_ARRAY: SentinelReply = { kind: 'null', of: 'array' };
+export const OK: SentinelReply = simple('OK');
 
 /** A record: names and values as text, in the order in which they are sent. */
-export const record = (fields: readonly (readonly [string, string])[]): Reply => ({
+export const record = (fields: readonly (readonly [string, string])[]): SentinelReply => ({
   kind: 'map',
   pairs: fields.map(([name, value]) => [bulk(name), bulk(value)]),
 });

@@ -7,19 +7,25 @@ import { hash } from 'node:crypto';
 import { hasExpired, hasPermission, type Permission } from '../core/access/roles.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { findToken, grantOf, isTokenValid } from '../core/state/tier/tokens.ts';
-import { type Call, type Command, type ListenerView, NOT_CURRENT, sendAway } from './commands/command.ts';
-import { error, type Reply } from './reply.ts';
+import {
+  NOT_CURRENT,
+  type SentinelCall,
+  type SentinelCommand,
+  type SentinelListenerView,
+  sendAway,
+} from './commands/command.ts';
+import { error, type SentinelReply } from './reply.ts';
 import type { SentinelUser } from './users.ts';
 
 const REVOKED = error('NOAUTH the token of this connection has expired, or was revoked or rotated');
 
 /** True if the user logged in with a token that is no longer valid by this node's applied state. */
-export const isRevoked = ({ nodeApi, clock }: ListenerView, { token }: SentinelUser): boolean =>
+export const isRevoked = ({ nodeApi, clock }: SentinelListenerView, { token }: SentinelUser): boolean =>
   token !== undefined &&
   (!isTokenValid(nodeApi.state(), token) || hasExpired(grantOf(token), clock.now().wallMs));
 
 /** True if a word could be an operator's token, or a token that this node does not know yet. */
-const mayNeedLeader = ({ listener, words }: Call): boolean =>
+const mayNeedLeader = ({ listener, words }: SentinelCall): boolean =>
   words.some((word) => {
     if (word.length < LIMITS.shortestSecretCharacters || listener.users.hasPassword(word)) return false;
     const token = findToken(listener.nodeApi.state().tokens, hash('sha256', word));
@@ -28,10 +34,10 @@ const mayNeedLeader = ({ listener, words }: Call): boolean =>
 
 /** Runs a command. If it depends on an operator's token, the node first catches up with all committed token changes. */
 export function runWithCurrentTokens(
-  command: Command,
+  command: SentinelCommand,
   permission: Permission,
-  call: Call,
-): Reply | Promise<Reply> {
+  call: SentinelCall,
+): SentinelReply | Promise<SentinelReply> {
   const { listener, user } = call;
   const { tokenBarrier, nodeApi } = listener;
   if (permission === 'none') {
@@ -39,7 +45,7 @@ export function runWithCurrentTokens(
     return waits ? tokenBarrier.passForLogin().then(() => command.run(call)) : command.run(call);
   }
   if (user.token === undefined) return command.run(call);
-  const run = (): Reply | Promise<Reply> =>
+  const run = (): SentinelReply | Promise<SentinelReply> =>
     isRevoked(listener, user) ? sendAway(call, REVOKED) : command.run(call);
   // PING reveals nothing, and a health check should survive an election.
   if (user.operator === null || command.name === 'ping' || !tokenBarrier.isNeeded()) return run();

@@ -92,7 +92,7 @@ export const sees = (user: SentinelUser, masterName: string): boolean =>
   user.groups.some((pattern) => pattern === '*' || matchesGlob(pattern, masterName));
 
 /** The state of one client. Commands read and change it, but only the connection writes to the client. */
-export type Session = {
+export type SentinelSession = {
   /** The id that CLIENT ID returns. It is unique in the life of the process. Clients can ask for it. */
   readonly id: number;
   /** `host:port` of the client. */
@@ -116,4 +116,5 @@ export type Session = {
   isEnding: boolean;
 };
 
-export const subscriptionsOf = ({ channels, patterns }: Session): number => channels.size + patterns.size;
+export const subscriptionsOf = ({ channels, patterns }: SentinelSession): number =>
+  channels.size + patterns.size;

@@ -55,7 +55,7 @@ const runningBroadcastGroups = (samples: readonly SetSample[]): string[] =>
       .map(({ name }) => `${cluster}/${name}`),
   );
 
-export class BrokerSets implements Feature {
+export class BrokerSetGovernance implements Feature {
   readonly #node: RemoteNode;
   readonly #results: SharedResults;
   readonly #nowMs: () => number;

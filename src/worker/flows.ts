@@ -8,7 +8,7 @@ import { LOSS_ALERTS } from '../core/topics/flows/losses.ts';
 import { uncoveredFlows } from '../core/topics/flows/lost-grants.ts';
 import { sumOf } from '../core/topics/flows/meter.ts';
 import { FlowTracker } from '../core/topics/flows/tracker.ts';
-import type { FlowViews, MasterRate, TopicActivity, TopicName } from '../core/topics/flows/views.ts';
+import type { FlowViews, MasterRate, QualifiedTopicName, TopicActivity } from '../core/topics/flows/views.ts';
 import type { Feature, FeaturePorts } from './feature.ts';
 import type { Readings } from './sampling/readings.ts';
 
@@ -72,7 +72,7 @@ export class Flows implements Feature {
   }
 
   /** The topics that can be stopped and are alerted for their rate, with their rate between the last two samples. */
-  overLimit(): (TopicName & { readonly perSecond: number })[] {
+  overLimit(): (QualifiedTopicName & { readonly perSecond: number })[] {
     return (this.#overLimit.size === 0 ? [] : this.#tracker.topics())
       .filter(({ kind, topic }) => whyNot(kind, 'stopOverLimit') === null && this.#overLimit.has(topic))
       .map(({ cluster, topic, queues }) => ({

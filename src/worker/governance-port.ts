@@ -5,10 +5,10 @@ import type { NotificationViews } from '../core/applications/notices.ts';
 import type { ReportViews } from '../core/applications/report/views.ts';
 import type { ServiceMeasureViews } from '../core/applications/services/figures.ts';
 import type { HeartbeatViews, ServiceViews } from '../core/applications/services/traffic.ts';
-import type { BrokerAnswer, MoveAsk } from '../core/leader/rocketmq-port.ts';
+import type { MoveAsk, RocketmqProbeAnswer } from '../core/leader/rocketmq-port.ts';
 import type { GroupKey } from '../core/primitives/identifiers.ts';
 import type { Result } from '../core/primitives/refusal.ts';
-import type { ChangeView } from '../core/state/topic-view.ts';
+import type { QueueChangeView } from '../core/state/topic-view.ts';
 import type { BacklogPage, BacklogQuery } from '../core/topics/backlogs.ts';
 import type { ClientQuery, SampledClients } from '../core/topics/clients.ts';
 import type { WritableOutcome } from '../core/topics/closings.ts';
@@ -79,9 +79,11 @@ export type GovernancePort = {
    */
   reconcile(sets: readonly string[], names?: readonly string[]): Promise<Result<null>>;
   /** The conditions that a running change of queues is still waiting for, from the leader's driver. */
-  queueChangeObstacles(change: Pick<ChangeView, 'key' | 'sinceIndex'>): Promise<Result<readonly string[]>>;
+  queueChangeObstacles(
+    change: Pick<QueueChangeView, 'key' | 'sinceIndex'>,
+  ): Promise<Result<readonly string[]>>;
   /** At the leader: what the servers' certificates show, or null if that is not known in time. */
   serverCertificates(): Promise<ServerCertificates | null>;
   /** Runs one step of a planned move at the RocketMQ broker with this address. */
-  runMoveStep(address: string, ask: MoveAsk): Promise<BrokerAnswer>;
+  runMoveStep(address: string, ask: MoveAsk): Promise<RocketmqProbeAnswer>;
 };

@@ -8,7 +8,7 @@ import type { Result } from '../core/primitives/refusal.ts';
 import type { FindingOf } from '../core/topics/samples.ts';
 import type { SdkReader } from '../core/topics/sdk-topics.ts';
 import type { AddressFilter } from '../net/inbound/address-ranges.ts';
-import type { ProbeSettings } from './inspection/settings.ts';
+import type { ProbeMessageSettings } from './inspection/settings.ts';
 import type { WebhookSettings } from './notifications/settings.ts';
 import type { NodeCalls } from './ports.ts';
 import type { ReportSettings } from './report/settings.ts';
@@ -23,7 +23,7 @@ export type BrokerPorts = BrokerAccessPorts & {
   /** Where this node keeps the unreplicated writes of old masters. */
   readonly dataDirectory: string;
   readonly webhooks: WebhookSettings;
-  readonly probes: ProbeSettings;
+  readonly probes: ProbeMessageSettings;
   readonly report: ReportSettings;
 };
 

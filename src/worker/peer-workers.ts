@@ -5,8 +5,8 @@
 import { gunzipSync, gzipSync } from 'node:zlib';
 import { type BirpcReturn, createBirpc } from 'birpc';
 import { z } from 'zod';
-import { type Entry, entrySchema } from '../brokers/streams/messages/entries.ts';
-import { type TailQuery, tailQuerySchema } from '../brokers/streams/messages/tails.ts';
+import { entrySchema, type ParsedStreamEntry } from '../brokers/streams/messages/entries.ts';
+import { tailQuerySchema, type UnreplicatedTailQuery } from '../brokers/streams/messages/tails.ts';
 import { messageOf } from '../core/primitives/error-message.ts';
 import type { NodeName } from '../core/primitives/identifiers.ts';
 import { REFUSAL_MEANINGS, type RefusalCode } from '../core/primitives/refusal.ts';
@@ -35,7 +35,7 @@ type Ports = {
   readonly others: readonly NodeName[];
   readonly send: (to: NodeName, bytes: Uint8Array) => void;
   readonly results: () => SharedResults;
-  readonly findInOwnTail: (query: TailQuery) => Promise<readonly Entry[] | null>;
+  readonly findInOwnTail: (query: UnreplicatedTailQuery) => Promise<readonly ParsedStreamEntry[] | null>;
   readonly mayReadMessages: (node: NodeName) => boolean;
   readonly onProblem: (node: NodeName, problem: string) => void;
 };
@@ -78,7 +78,10 @@ export class PeerWorkers implements Peers {
    * Searches the unreplicated writes that another node has saved from an old master. Returns null if that node does not
    * answer in time, or no longer has the file.
    */
-  async findInTail(node: NodeName, query: TailQuery): Promise<readonly Entry[] | null> {
+  async findInTail(
+    node: NodeName,
+    query: UnreplicatedTailQuery,
+  ): Promise<readonly ParsedStreamEntry[] | null> {
     const asked = this.#callsTo(node)
       .findInTail(query)
       .catch(() => null);

@@ -9,21 +9,21 @@ import type { AlertName } from '../core/alerts/catalogue.ts';
 import type { IdcLoss } from '../core/alerts/idc-losses.ts';
 import type { SubjectKind } from '../core/alerts/subject.ts';
 import type { MoveProbeResult } from '../core/leader/move-probes.ts';
-import type { BrokerAnswer, MoveAsk } from '../core/leader/rocketmq-port.ts';
+import type { MoveAsk, RocketmqProbeAnswer } from '../core/leader/rocketmq-port.ts';
 import type { MaintenanceRequest } from '../core/leader/session-requests.ts';
 import type { ClusterName, GroupKey, GroupName, NodeName } from '../core/primitives/identifiers.ts';
 import type { Result } from '../core/primitives/refusal.ts';
 import type { Application } from '../core/state/applications/application.ts';
 import type { ServiceHost } from '../core/state/applications/service.ts';
 import type { Registration } from '../core/state/rocketmq/broker-set-state.ts';
-import type { ChangeView, Holder, TopicView } from '../core/state/topic-view.ts';
+import type { Holder, QueueChangeView, TopicView } from '../core/state/topic-view.ts';
 import type { BacklogPage, BacklogQuery } from '../core/topics/backlogs.ts';
 import type { SetTraits } from '../core/topics/broker-settings.ts';
 import type { ClientQuery, SampledClients } from '../core/topics/clients.ts';
 import type { Closing } from '../core/topics/closings.ts';
 import type { Declaration } from '../core/topics/consumer-groups.ts';
 import type { SampledHolder } from '../core/topics/readings.ts';
-import type { Finding, Job } from '../core/topics/samples.ts';
+import type { Job, JobFinding } from '../core/topics/samples.ts';
 import type { PackedSetTask } from '../core/topics/tasks.ts';
 import type { Views } from './governance-port.ts';
 import type { InspectionCalls } from './node-side/inspection.ts';
@@ -122,7 +122,7 @@ export type BacklogOrder = {
 };
 
 /** A group or broker set whose master a drill is moving. `row` is its `movableKey`, and `everyMs` the pause between probes. */
-export type MoveTarget = {
+export type MoveProbeTarget = {
   readonly row: string;
   readonly holder: Holder;
   readonly epoch: number;
@@ -144,18 +144,18 @@ export type WorkerCalls = {
    * cannot reach it.
    */
   queueChangeObstacles(
-    change: Pick<ChangeView, 'key' | 'sinceIndex'>,
+    change: Pick<QueueChangeView, 'key' | 'sinceIndex'>,
     leaders: readonly NodeName[],
   ): Promise<Result<readonly string[]>>;
-  runMoveStep(cluster: string | null, address: string, ask: MoveAsk): Promise<BrokerAnswer>;
-  probeMoves(drillId: string, targets: readonly MoveTarget[]): Promise<MoveProbeResult[]>;
+  runMoveStep(cluster: string | null, address: string, ask: MoveAsk): Promise<RocketmqProbeAnswer>;
+  probeMoves(drillId: string, targets: readonly MoveProbeTarget[]): Promise<MoveProbeResult[]>;
   receive(from: NodeName, bytes: Uint8Array): void;
   /** A liveness check of the thread. */
   ping(): void;
 };
 
 /** The result of a job. `restMs` is the rate limit: the time from the job's start before it may run again. */
-export type JobOutcome = { readonly finding: Result<Finding>; readonly restMs: number };
+export type JobOutcome = { readonly finding: Result<JobFinding>; readonly restMs: number };
 
 /** Runs a job at any kind of broker. The promise never rejects: a failure is part of the outcome. */
 export type JobRunner = (job: Job) => Promise<JobOutcome>;

@@ -6,7 +6,7 @@ import { MAINTENANCE_TIMING } from '../brokers/streams/limits.ts';
 import { streamMaintenance } from '../brokers/streams/maintenance.ts';
 import { RuleHistory } from '../core/applications/services/rule-history.ts';
 import { ownershipOf } from '../core/state/applications/ownership.ts';
-import { BrokerSets } from './broker-sets.ts';
+import { BrokerSetGovernance } from './broker-sets.ts';
 import { CertificateWatch } from './certificates/certificate-watch.ts';
 import { QueueChangeDriver } from './changes/driver.ts';
 import { moveProcedure } from './changes/move.ts';
@@ -111,7 +111,7 @@ export class Scheduler {
       { tick: async () => streams?.maintenance.tick() },
       this.changes,
       new StalledChanges(ports.node, this.changes),
-      new BrokerSets(ports),
+      new BrokerSetGovernance(ports),
       this.setMoveSteps,
       provisioning,
       closings,

@@ -10,10 +10,10 @@ import { accepted, type Refusal, type Result, refused } from '../core/primitives
 import { GOVERNANCE_LIMITS } from '../core/topics/limits.ts';
 import {
   type Aged,
-  type Finding,
   type FindingOf,
   JOBS,
   type Job,
+  type JobFinding,
   jobKey,
   subjectOf,
 } from '../core/topics/samples.ts';
@@ -34,7 +34,7 @@ type Stored = JobOutcome & { readonly beganMs: number };
 type Entry = {
   /** The newest outcome from any node. */
   newest: Stored | null;
-  lastFinding: { readonly value: Finding; readonly beganMs: number } | null;
+  lastFinding: { readonly value: JobFinding; readonly beganMs: number } | null;
   /** This node's own last run, so that a node that cannot reach a master does not retry for every caller. */
   own: (Stored & { readonly failures: number }) | null;
 };

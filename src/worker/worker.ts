@@ -9,7 +9,7 @@ import { withBrokers } from '../brokers/kinds.ts';
 import { SearchPace } from '../brokers/search-pace.ts';
 import { MAINTENANCE_TIMING } from '../brokers/streams/limits.ts';
 import type { TailFinder } from '../brokers/streams/messages/tails.ts';
-import { findInOwnTail, type TailQuery } from '../brokers/streams/messages/tails.ts';
+import { findInOwnTail, type UnreplicatedTailQuery } from '../brokers/streams/messages/tails.ts';
 import { messageOf } from '../core/primitives/error-message.ts';
 import type { NodeName } from '../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
@@ -137,7 +137,7 @@ export function serveNode(port: MessagePort, brokers: BrokerPorts, others: reado
         restMs: 0,
       };
     });
-  const inOwnTail = (query: TailQuery) => findInOwnTail(remote, brokers.dataDirectory, query);
+  const inOwnTail = (query: UnreplicatedTailQuery) => findInOwnTail(remote, brokers.dataDirectory, query);
   const peers = new PeerWorkers({
     others,
     send: (to, bytes) => void node.send(to, bytes),

@@ -30,7 +30,7 @@ export type SettingsText = {
 };
 
 /** A pattern for the source text of a key or value, and what the text has if it matches. */
-export type Suspect = readonly [pattern: RegExp, what: string];
+export type SuspectPattern = readonly [pattern: RegExp, what: string];
 
 /** These bound the time and the stack that a file can take. No setting is nested deeper than ten levels. */
 const YAML_LIMITS = { characters: 4_194_304, depth: 32, aliases: 10_000, warnings: 20 } as const;
@@ -43,7 +43,7 @@ type Flaw = { readonly offset: number; readonly why: string };
  * Characters that come from copying out of web pages or word processors. YAML would accept them as part of a
  * key or value.
  */
-const LOOKALIKES: readonly Suspect[] = [
+const LOOKALIKES: readonly SuspectPattern[] = [
   [
     /^[\u00a0\u200b\u3000]|:[\u00a0\u3000]|[\u00a0\u200b\u3000]$/,
     'a non-breaking or invisible space; type a plain one',
@@ -87,7 +87,7 @@ function indexKeys(map: YAMLMap, note: (node: unknown, why: string) => void): Re
 }
 
 /** Visits every node once, in the order of the file. */
-function surveyOf(document: Document, text: string, suspects: readonly Suspect[]): Survey {
+function surveyOf(document: Document, text: string, suspects: readonly SuspectPattern[]): Survey {
   const survey: Survey = { flaws: [], cutTexts: [], keys: new Map() };
   const anchors = new Set<string>();
   let aliases = 0;
@@ -139,7 +139,7 @@ function offsetOfSetting(keys: KeyIndex, node: unknown, [step, ...rest]: Setting
   return pair && (offsetOfSetting(keys, pair.value, rest) ?? offsetOf(pair.key));
 }
 
-function parse(text: string, subject: string, suspects: readonly Suspect[]): Result<SettingsText> {
+function parse(text: string, subject: string, suspects: readonly SuspectPattern[]): Result<SettingsText> {
   const lineCounter = new LineCounter();
   // `indexKeys` finds repeated keys. The library would compare each key with every other one.
   const document = parseDocument(text, {
@@ -177,7 +177,7 @@ function parse(text: string, subject: string, suspects: readonly Suspect[]): Res
 export function parseSettingsText(
   text: string,
   subject: string,
-  suspects: readonly Suspect[] = [],
+  suspects: readonly SuspectPattern[] = [],
 ): Result<SettingsText> {
   if (text.length > YAML_LIMITS.characters)
     return refused('invalidRequest', `it has more than ${YAML_LIMITS.characters} characters`);

@@ -8,7 +8,7 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import type { Alert } from '../../src/core/alerts/board.ts';
 import type { EvidenceRow } from '../../src/core/detection/evidence.ts';
-import type { Lag } from '../../src/core/detection/write-rates.ts';
+import type { ReplicationLag } from '../../src/core/detection/write-rates.ts';
 import type { BrokerEvidenceRow, BrokerHeard } from '../../src/core/failover/rocketmq/evidence.ts';
 import type { TierEvent } from '../../src/core/leader/effects.ts';
 import type { BrokerRef } from '../../src/core/leader/messages.ts';
@@ -56,7 +56,7 @@ export class FakeNode implements NodeApi {
   /** Bytes a second; a group that is not here is not measured. */
   readonly rates = new Map<GroupKey, number>();
   /** By the id of a server. */
-  readonly lags = new Map<string, Lag>();
+  readonly lags = new Map<string, ReplicationLag>();
   nodeAlerts: Alert[] = [];
   alertRows: Alert[] = [];
   /** What the other nodes said of their programs. */

@@ -8,7 +8,7 @@ import { LIMITS } from '../../src/core/primitives/limits.ts';
 import { accepted } from '../../src/core/primitives/refusal.ts';
 import type { OperatorToken } from '../../src/core/state/state.ts';
 import { authenticate } from '../../src/http/authorization.ts';
-import { InFlight } from '../../src/http/listener.ts';
+import { InFlightRequests } from '../../src/http/listener.ts';
 import { must } from './fake-node.ts';
 import { closeListeners, openListener } from './listener-fixture.ts';
 
@@ -230,7 +230,7 @@ describe('http listener', () => {
 
 describe('in flight', () => {
   it('refuses above its limit and takes again once something ended, also by failing', async () => {
-    const inFlight = new InFlight(1, 'requests');
+    const inFlight = new InFlightRequests(1, 'requests');
     let fail: (error: Error) => void = () => undefined;
     const first = inFlight.run(
       () => new Promise<{ readonly ok: true }>((_resolve, reject) => (fail = reject)),

@@ -9,14 +9,14 @@ import {
   type Membership,
   membershipOf,
   otherNodesMessage,
-  type Voter,
+  type TierVoter,
 } from '../../src/main/membership.ts';
 import { applyCommand } from '../core/state/apply-command.ts';
 import { encodeSnapshot } from '../core/state/encoded-state.ts';
 import { testStore } from '../core/state/test-store.ts';
 
 const SITES = { 'node-a': 'idc-a', 'node-b': 'idc-b', 'node-w': 'witness' } as const;
-const voter = (name: string, site: string = SITES[name as keyof typeof SITES] ?? 'idc-a'): Voter => ({
+const voter = (name: string, site: string = SITES[name as keyof typeof SITES] ?? 'idc-a'): TierVoter => ({
   node: nodeName(name),
   site: siteName(site),
 });
@@ -25,7 +25,7 @@ const B = voter('node-b');
 const W = voter('node-w');
 const TIER = [A, B, W];
 
-const founding = (members: readonly Voter[]): Command => ({
+const founding = (members: readonly TierVoter[]): Command => ({
   type: 'tier.bootstrap',
   tierId: 'tier-1',
   sites: [...new Set(members.map(({ site }) => site))].map((name) => ({ name, kind: 'idc' })),
@@ -47,7 +47,7 @@ const logOf = (entries: readonly RaftEntry[], votedFor: NodeName | null = null, 
   entries,
 });
 
-const snapshotOf = (members: readonly Voter[]): RestoredLog => {
+const snapshotOf = (members: readonly TierVoter[]): RestoredLog => {
   const state = testStore();
   applyCommand(state, founding(members), { index: 2, term: 1 });
   return {
@@ -57,12 +57,12 @@ const snapshotOf = (members: readonly Voter[]): RestoredLog => {
   };
 };
 
-const accepted = (restored: RestoredLog, nodes: readonly Voter[], self = W.node): Membership => {
+const accepted = (restored: RestoredLog, nodes: readonly TierVoter[], self = W.node): Membership => {
   const found = membershipOf(restored, { self, nodes });
   assert.ok(found.ok, JSON.stringify(found));
   return found.value;
 };
-const refusedMembers = (restored: RestoredLog, nodes: readonly Voter[]): readonly NodeName[] => {
+const refusedMembers = (restored: RestoredLog, nodes: readonly TierVoter[]): readonly NodeName[] => {
   const found = membershipOf(restored, { self: W.node, nodes });
   assert.ok(!found.ok, JSON.stringify(found));
   assert.equal(found.refusal.code, 'tierOfOtherNodes');

@@ -16,7 +16,7 @@ import { accepted } from '../../src/core/primitives/refusal.ts';
 import { finish } from '../../src/core/primitives/steps.ts';
 import type { HistoryRecord } from '../../src/core/state/state.ts';
 import { readConfiguration } from '../../src/main/config.ts';
-import { Guards } from '../../src/main/guards.ts';
+import { ListenerGuards } from '../../src/main/guards.ts';
 import { brokerSetMeasures, nodeMetrics, setBrokerSets } from '../../src/main/metrics.ts';
 import { createMetrics, METRICS } from '../../src/platform/metrics.ts';
 import type { GovernancePort } from '../../src/worker/governance-port.ts';
@@ -124,7 +124,7 @@ describe('node metrics', () => {
     node.alertRows = [alertOf('held', aboutGroup(keyOf('orders-a')), 'x', 1)];
     const clock = { now: () => ({ monotonicMs: 0, wallMs: 5_000 }) };
     const configuration = readConfiguration(`${repositoryRoot}/deploy/site.example.yaml`);
-    const guards = new Guards(configuration, {
+    const guards = new ListenerGuards(configuration, {
       clock,
       logger: recordingLogger(),
       auditLog: recordingLogger(),

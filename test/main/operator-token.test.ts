@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, describe, test } from 'node:test';
 import type { Configuration } from '../../src/main/config.ts';
-import { configurationSchema, type SecretSource } from '../../src/main/config-schema.ts';
+import { configurationSchema, type SecretSetting } from '../../src/main/config-schema.ts';
 import { announceWhenValid, secretOf, tokenCandidate } from '../../src/main/operator-token.ts';
 import { testStore } from '../core/state/test-store.ts';
 
@@ -86,7 +86,7 @@ describe('secret source', () => {
     }),
   };
 
-  function read(source: SecretSource): { readonly secret: string; readonly warnings: readonly string[] } {
+  function read(source: SecretSetting): { readonly secret: string; readonly warnings: readonly string[] } {
     const warnings: string[] = [];
     return { secret: secretOf(configuration, source, 'peerSecret', (text) => warnings.push(text)), warnings };
   }

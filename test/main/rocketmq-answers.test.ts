@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { BrokerAnswer, RocketmqPort } from '../../src/core/leader/rocketmq-port.ts';
+import type { RocketmqPort, RocketmqProbeAnswer } from '../../src/core/leader/rocketmq-port.ts';
 import type { TimerPort } from '../../src/core/node/ports.ts';
 import { askBrokersInTurn, measuredRocketmq, rocketmqAnswers } from '../../src/main/rocketmq-answers.ts';
 import { createMetrics } from '../../src/platform/metrics.ts';
 import { addressOf, applyId, BROKER_A } from '../core/state/broker-set-fixture.ts';
 import { fakeNode, must } from '../http/fake-node.ts';
 
-const answered: BrokerAnswer = {
+const answered: RocketmqProbeAnswer = {
   kind: 'answered',
   answerMs: 2,
   epochs: null,
@@ -37,7 +37,7 @@ function scenery(brokers: number) {
   const measures = createMetrics();
   const answers = rocketmqAnswers(measures, node);
   const asked: string[] = [];
-  let answer: BrokerAnswer = answered;
+  let answer: RocketmqProbeAnswer = answered;
   const port: RocketmqPort = {
     ask: async (address, { kind }) => {
       asked.push(`${kind} ${address}`);
@@ -47,7 +47,7 @@ function scenery(brokers: number) {
   };
   const measured = measuredRocketmq(port, (address, came) => answers.answered(address, came));
   const page = async (): Promise<readonly string[]> => String(await measures.page()).split('\n');
-  return { node, answers, measured, asked, page, answerWith: (one: BrokerAnswer) => (answer = one) };
+  return { node, answers, measured, asked, page, answerWith: (one: RocketmqProbeAnswer) => (answer = one) };
 }
 
 const labelsOf = (id: number): string =>

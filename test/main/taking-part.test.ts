@@ -8,15 +8,15 @@ import type { Command } from '../../src/core/state/command.ts';
 import { encodeCommand } from '../../src/core/state/command-codec.ts';
 import type { TierMember } from '../../src/core/state/state.ts';
 import type { PeerSeen } from '../../src/main/join-gate.ts';
-import { membershipOf, type Voter } from '../../src/main/membership.ts';
+import { membershipOf, type TierVoter } from '../../src/main/membership.ts';
 import type { RunnableLoop } from '../../src/main/runtime.ts';
 import { takePart } from '../../src/main/taking-part.ts';
 import { testStore } from '../core/state/test-store.ts';
 import { recordingLogger } from '../platform/recording-logger.ts';
 
 const [A, B, W, X, Y] = ['node-a', 'node-b', 'node-w', 'node-x', 'node-y'].map(
-  (name): Voter => ({ node: nodeName(name), site: siteName('idc-a') }),
-) as [Voter, Voter, Voter, Voter, Voter];
+  (name): TierVoter => ({ node: nodeName(name), site: siteName('idc-a') }),
+) as [TierVoter, TierVoter, TierVoter, TierVoter, TierVoter];
 const TIER = [A, B, W];
 const EMPTY: RestoredLog = {
   hardState: { term: 0, votedFor: null, commitIndex: 0 },
@@ -24,7 +24,7 @@ const EMPTY: RestoredLog = {
   entries: [],
 };
 
-function foundedWith(members: readonly Voter[]): RestoredLog {
+function foundedWith(members: readonly TierVoter[]): RestoredLog {
   const founding: Command = {
     type: 'tier.bootstrap',
     tierId: 'tier-1',
@@ -40,7 +40,7 @@ function foundedWith(members: readonly Voter[]): RestoredLog {
 }
 
 /** Node W with a file that names `nodes`. What happens to its runtime is written down. */
-function nodeWith(nodes: readonly Voter[], held: RestoredLog, peer: PeerSeen) {
+function nodeWith(nodes: readonly TierVoter[], held: RestoredLog, peer: PeerSeen) {
   const happened: string[] = [];
   const fatal: string[] = [];
   const listeners = new Set<() => void>();
@@ -92,7 +92,7 @@ function nodeWith(nodes: readonly Voter[], held: RestoredLog, peer: PeerSeen) {
       fromPeer(A.node, { kind: 'forwardReply', forwardId, reply });
       await new Promise(setImmediate);
     },
-    applied: (appliedIndex: number, members: readonly Voter[], ofW: Partial<TierMember> = {}) => {
+    applied: (appliedIndex: number, members: readonly TierVoter[], ofW: Partial<TierMember> = {}) => {
       state.appliedIndex = appliedIndex;
       state.members = new Map(
         members.map(({ node, site }) => [

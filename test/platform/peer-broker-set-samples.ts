@@ -1,7 +1,7 @@
 /** Messages and requests about RocketMQ broker sets between nodes, one of every type and shape. */
 
 import type { BrokerSetMessage } from '../../src/core/leader/messages.ts';
-import type { BrokerAnswer, BrokerAsk } from '../../src/core/leader/rocketmq-port.ts';
+import type { BrokerAsk, RocketmqProbeAnswer } from '../../src/core/leader/rocketmq-port.ts';
 import type { PeerMessage } from '../../src/core/node/ports.ts';
 import { clusterName, groupName, siteName, term } from '../../src/core/primitives/identifiers.ts';
 import { accepted } from '../../src/core/primitives/refusal.ts';
@@ -21,7 +21,7 @@ const asks: readonly BrokerAsk[] = [
   },
 ];
 
-const answers: readonly BrokerAnswer[] = [
+const answers: readonly RocketmqProbeAnswer[] = [
   {
     kind: 'answered',
     answerMs: 1.5,

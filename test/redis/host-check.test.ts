@@ -4,16 +4,20 @@ import { setImmediate } from 'node:timers/promises';
 import type { HostState } from '../../src/core/detection/evidence.ts';
 import { systemClock, systemTimers } from '../../src/platform/clock.ts';
 import {
-  type Connection,
   failure,
   type OpenConnection,
   openConnection,
+  type RedisConnection,
 } from '../../src/redis/connections.ts';
 import { HostChecks } from '../../src/redis/host-check.ts';
 import { eventually, WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { serverFor } from '../support/redis-group.ts';
 
-function check(address: string, open: OpenConnection, connection: Connection | null): Promise<HostState> {
+function check(
+  address: string,
+  open: OpenConnection,
+  connection: RedisConnection | null,
+): Promise<HostState> {
   return new Promise((found) => {
     const ports = { clock: systemClock(), timers: systemTimers, openConnection: open };
     const watch = new HostChecks(ports).watch(address, (host) => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { describe, type TestContext, test } from 'node:test';
 import { LIMITS } from '../../src/core/primitives/limits.ts';
 import type { Result } from '../../src/core/primitives/refusal.ts';
-import { type Connection, openConnection, type Reply } from '../../src/redis/connections.ts';
+import { openConnection, type RedisConnection, type RedisReply } from '../../src/redis/connections.ts';
 import { createSentinelClient, slavesOf } from '../../src/redis/sentinel-client.ts';
 import { describeSentinelPort } from '../core/adoption/sentinel-port-contract.ts';
 import { eventually } from '../support/eventually.ts';
@@ -37,10 +37,10 @@ describe('sentinel client', () => {
   });
 
   /** A Sentinel whose answers a test sets, by the word behind SENTINEL. */
-  function answering(t: TestContext, answers: Readonly<Record<string, Reply>>) {
+  function answering(t: TestContext, answers: Readonly<Record<string, RedisReply>>) {
     let open = 0;
     t.after(() => assert.equal(open, 0, 'every connection was closed'));
-    const connection = (): Connection => ({
+    const connection = (): RedisConnection => ({
       call: async ([, name = '']) => ({ ok: true, value: answers[name] ?? [] }),
       transaction: () => assert.fail('nothing is told in a transaction'),
       isOpen: () => true,
@@ -59,17 +59,17 @@ describe('sentinel client', () => {
   const record = (fields: Readonly<Record<string, string>>): readonly string[] =>
     Object.entries(fields).flat();
   const MASTER = record({ name: 'orders', ip: '10.0.0.1', port: '6379', flags: 'master', quorum: '2' });
-  const SOUND: Readonly<Record<string, Reply>> = { MYID: 'a'.repeat(40), MASTER };
+  const SOUND: Readonly<Record<string, RedisReply>> = { MYID: 'a'.repeat(40), MASTER };
 
   test('what no Sentinel says is refused before anybody sees it', async (t) => {
-    const look = (change: Readonly<Record<string, Reply>>) =>
+    const look = (change: Readonly<Record<string, RedisReply>>) =>
       answering(t, { ...SOUND, ...change }).look('10.0.0.9:26379', 'orders');
     assert.equal(codeOf(await look({})), 'accepted');
-    const slave = (fields: Readonly<Record<string, string>>): Reply => [
+    const slave = (fields: Readonly<Record<string, string>>): RedisReply => [
       record({ ip: '10.0.0.2', port: '6380', flags: 'slave', 'slave-priority': '100', ...fields }),
     ];
     assert.equal(codeOf(await look({ SLAVES: slave({}) })), 'accepted');
-    const strange: readonly Readonly<Record<string, Reply>>[] = [
+    const strange: readonly Readonly<Record<string, RedisReply>>[] = [
       { MYID: 'short' },
       { MASTER: 'OK' },
       { MASTER: record({ ip: '10.0.0.1', port: '0', quorum: '2' }) },
@@ -140,7 +140,7 @@ describe('undeclared server', () => {
       slavesOf(
         async () => {
           open += 1;
-          const connection: Connection = {
+          const connection: RedisConnection = {
             call: async () => ({ ok: true, value: text }),
             transaction: () => assert.fail('nothing is told in a transaction'),
             isOpen: () => true,

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Observation } from '../../src/core/detection/evidence.ts';
 import { parseGroupKey, replicaId, siteName } from '../../src/core/primitives/identifiers.ts';
-import { type Connection, failure } from '../../src/redis/connections.ts';
+import { failure, type RedisConnection } from '../../src/redis/connections.ts';
 import { Prober } from '../../src/redis/prober.ts';
 import { VirtualGround } from '../simulation/redis/virtual-ground.ts';
 
@@ -83,7 +83,7 @@ class Scene {
     );
   }
 
-  #connect(address: string): Connection {
+  #connect(address: string): RedisConnection {
     return {
       call: (command, timeoutMs) => {
         this.sent.push(`${address} ${command.length > 2 ? 'full' : command.join(' ')}`);

@@ -3,7 +3,7 @@ import { afterEach, beforeEach, test } from 'node:test';
 import type { RouteAnswer } from '../../src/contract/routes.ts';
 import { Producer } from '../../src/sdk/producer.ts';
 import { RouteClient } from '../../src/sdk/route-client.ts';
-import { RouteNews } from '../../src/sdk/route-news.ts';
+import { RouteWatcher } from '../../src/sdk/route-news.ts';
 import { eventually } from '../support/eventually.ts';
 import { startRedis } from '../support/redis-server.ts';
 import { type FakeNode, json, routeAnswer, routeGroup, startFakeNode } from './fake-node.ts';
@@ -27,10 +27,10 @@ async function nodeWith(route: RouteAnswer, news: RouteAnswer | null): Promise<F
   return node;
 }
 
-async function newsFrom(...asked: readonly FakeNode[]): Promise<RouteNews> {
+async function newsFrom(...asked: readonly FakeNode[]): Promise<RouteWatcher> {
   const routes = new RouteClient({ nodes: asked.map(({ url }) => url), idc: 'idc-a' });
   assert.ok((await routes.refresh('orders')).ok);
-  return new RouteNews(routes, (route) => heard.push(route), closing.signal);
+  return new RouteWatcher(routes, (route) => heard.push(route), closing.signal);
 }
 
 beforeEach(() => {

@@ -6,7 +6,7 @@ import type { SessionAssignment, SessionReport } from '../../src/core/streams/se
 import { polluxVersion } from '../../src/main/version.ts';
 import { SDK_LIMITS } from '../../src/sdk/limits.ts';
 import type { TimePort } from '../../src/sdk/ports.ts';
-import { Meter, SDK_VERSION, Session } from '../../src/sdk/session.ts';
+import { ClientMeter, SDK_VERSION, Session } from '../../src/sdk/session.ts';
 import { producerOrders } from './fake-node.ts';
 
 type Asked = SessionReport & {
@@ -135,7 +135,7 @@ test('clock skew is told once each time that it appears, and a slow answer is no
 });
 
 test('a bucket includes its bound, and the last one has none', () => {
-  const meter = new Meter();
+  const meter = new ClientMeter();
   for (const bytes of [64, 65, 1e6]) meter.record('succeeded', 0, bytes);
   assert.deepEqual(meter.read().sizeBytes, [1, 1, 0, 0, 0, 0, 0, 1]);
   assert.equal(meter.read().durationMs[0], 3);

@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { routeAnswerSchema } from '../../src/contract/routes.ts';
 import { NodeList } from '../../src/sdk/node-list.ts';
 import { RouteClient } from '../../src/sdk/route-client.ts';
-import { Meter } from '../../src/sdk/session.ts';
+import { ClientMeter } from '../../src/sdk/session.ts';
 import { systemLinks, systemTier } from '../../src/sdk/system-ports.ts';
 import { WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { serverFor } from '../support/redis-group.ts';
@@ -33,7 +33,13 @@ test('a report that is overdue at silent nodes goes on to the next, which is ask
   const nodes = [silent.url, `${silent.url}/`, good.url];
   const tier = systemTier({ nodes }, new RouteClient({ nodes }));
   const client = { session: 's', application: 'shop', version: '1', idc: null, topics: [], consumer: null };
-  const report = { ...client, measures: new Meter().read(), ordersSeen: null, holdMs: 10, isLeaving: false };
+  const report = {
+    ...client,
+    measures: new ClientMeter().read(),
+    ordersSeen: null,
+    holdMs: 10,
+    isLeaving: false,
+  };
   for (const sequence of [1, 2]) assert.ok((await tier.report({ ...report, sequence }, t.signal)).ok);
   assert.deepEqual(
     good.reports.map(({ holdMs }) => holdMs),

@@ -5,12 +5,12 @@ import { once } from 'node:events';
 import { connect, createServer, type Socket } from 'node:net';
 import { it, type TestContext } from 'node:test';
 import { LIMITS } from '../../src/core/primitives/limits.ts';
-import { Connection } from '../../src/sentinel/connection.ts';
+import { SentinelConnection } from '../../src/sentinel/connection.ts';
 import { roomyGuard } from '../net/inbound/roomy-guard.ts';
 import { eventually } from '../support/eventually.ts';
 import { viewOf } from './fake-view.ts';
 
-type Pair = { readonly connection: Connection; readonly listener: Socket; readonly client: Socket };
+type Pair = { readonly connection: SentinelConnection; readonly listener: Socket; readonly client: Socket };
 
 /** A client, and its connection at the listener. */
 async function pairOf(t: TestContext): Promise<Pair> {
@@ -33,7 +33,7 @@ async function pairOf(t: TestContext): Promise<Pair> {
   return {
     client,
     listener,
-    connection: new Connection(listener, session, {
+    connection: new SentinelConnection(listener, session, {
       listener: view,
       account:
         roomyGuard().budget.admit(listener, { heldBytes: () => 0, awaitsRest: () => false }) ?? assert.fail(),

@@ -3,11 +3,11 @@
 import { TokenBarrier } from '../../src/core/node/token-barrier.ts';
 import { clusterName, nodeName } from '../../src/core/primitives/identifiers.ts';
 import { sharedJobs } from '../../src/platform/turns.ts';
-import type { ListenerView } from '../../src/sentinel/commands/command.ts';
+import type { SentinelListenerView } from '../../src/sentinel/commands/command.ts';
 import { GroupDirectory } from '../../src/sentinel/group-directory.ts';
 import { HeldReplies } from '../../src/sentinel/held-replies.ts';
-import { Sightings } from '../../src/sentinel/ports.ts';
-import type { Session } from '../../src/sentinel/users.ts';
+import { ServerSightings } from '../../src/sentinel/ports.ts';
+import type { SentinelSession } from '../../src/sentinel/users.ts';
 import { UserRegistry } from '../../src/sentinel/users.ts';
 import { FakeSentinels } from '../core/adoption/fake-sentinels.ts';
 import { type FakeNode, fakeNode } from '../http/fake-node.ts';
@@ -15,12 +15,12 @@ import { roomyGuard } from '../net/inbound/roomy-guard.ts';
 import { systemClock } from '../support/redis-group.ts';
 
 export function viewOf(node: FakeNode = fakeNode()): {
-  readonly view: ListenerView;
-  readonly session: Session;
+  readonly view: SentinelListenerView;
+  readonly session: SentinelSession;
 } {
   const self = nodeName('node-a');
   const users = new UserRegistry([]);
-  const session: Session = {
+  const session: SentinelSession = {
     id: 1,
     address: '127.0.0.1:1',
     localAddress: '127.0.0.1:26379',
@@ -37,7 +37,7 @@ export function viewOf(node: FakeNode = fakeNode()): {
     hasQueried: false,
     isEnding: false,
   };
-  const view: ListenerView = {
+  const view: SentinelListenerView = {
     audit: () => undefined,
     onRefusedLogin: () => undefined,
     options: {
@@ -58,7 +58,7 @@ export function viewOf(node: FakeNode = fakeNode()): {
     rates: roomyGuard().rates,
     tokenBarrier: new TokenBarrier(node),
     directory: new GroupDirectory(clusterName('default')),
-    sightings: new Sightings(node, self),
+    sightings: new ServerSightings(node, self),
     share: sharedJobs(),
     held: new HeldReplies(systemClock),
     startedMs: 0,

@@ -8,15 +8,15 @@ import {
   integer,
   NULL_ARRAY,
   NULL_BULK,
-  type Reply,
   record,
+  type SentinelReply,
   simple,
   verbatim,
 } from '../../src/sentinel/reply.ts';
 import { encodeReply } from '../../src/sentinel/reply-codec.ts';
 
 describe('encodeReply', () => {
-  const cases: readonly (readonly [what: string, reply: Reply, two: string, three: string])[] = [
+  const cases: readonly (readonly [what: string, reply: SentinelReply, two: string, three: string])[] = [
     ['a line', simple('OK'), '+OK\r\n', '+OK\r\n'],
     ['an error, on one line whatever it says', error('ERR a\r\nb'), '-ERR a b\r\n', '-ERR a b\r\n'],
     ['a number', integer(-1), ':-1\r\n', ':-1\r\n'],

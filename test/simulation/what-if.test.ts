@@ -8,7 +8,7 @@ import { test } from 'node:test';
 import { must } from '../../src/core/primitives/assert.ts';
 import { siteName } from '../../src/core/primitives/identifiers.ts';
 import { type SeededRandom, seededRandom } from '../../src/core/primitives/seeded-random.ts';
-import type { Row } from '../../src/core/what-if/forecast.ts';
+import type { ForecastRow } from '../../src/core/what-if/forecast.ts';
 import { namesOf } from '../../src/core/what-if/present.ts';
 import type { Asked } from '../../src/core/what-if/question.ts';
 import { askLoop } from '../core/what-if/asking.ts';
@@ -189,7 +189,7 @@ function happened(
   };
 }
 
-function judge(row: Row, seen: Happened, degraded: boolean, story: string): void {
+function judge(row: ForecastRow, seen: Happened, degraded: boolean, story: string): void {
   const { view: _, ...foreseen } = row;
   const said = `${story}\nforeseen: ${JSON.stringify(foreseen, (key, value) => (key === 'report' ? undefined : value))}\nhappened: ${JSON.stringify(seen)}`;
   const outcomes = [row.outcome, ...(row.race?.otherOutcomes ?? [])];
@@ -207,7 +207,7 @@ function judge(row: Row, seen: Happened, degraded: boolean, story: string): void
   assert.ok(Math.abs(seen.pauseMs - row.pauseMs) <= OFF_BY_MS + row.pauseMs / 2, said);
 }
 
-async function trySeed(seed: number): Promise<readonly Row[]> {
+async function trySeed(seed: number): Promise<readonly ForecastRow[]> {
   const random = seededRandom(seed * 7_919 + 1);
   const life = lifeOf(seed, random);
   const { world, tier } = life;

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { nodeName, siteName } from '../../src/core/primitives/identifiers.ts';
 import { accepted } from '../../src/core/primitives/refusal.ts';
 import type { SetSample } from '../../src/core/topics/samples.ts';
-import { BrokerSets } from '../../src/worker/broker-sets.ts';
+import { BrokerSetGovernance } from '../../src/worker/broker-sets.ts';
 import type { FeaturePorts } from '../../src/worker/feature.ts';
 import { SharedResults } from '../../src/worker/shared-results.ts';
 import { member, type Scene, samplesOf } from '../core/topics/sample-fixture.ts';
@@ -58,7 +58,7 @@ function leader() {
     setAlerts: async () => undefined,
     propose: async (command: unknown) => accepted(proposed.push(command)),
   };
-  const feature = new BrokerSets({
+  const feature = new BrokerSetGovernance({
     node,
     results,
     brokers: { clock: { now: () => ({ monotonicMs: nowMs }) } },

@@ -34,9 +34,9 @@ const coverageSchema = z.object({
 });
 
 export type ArchiveGap = Readonly<z.infer<typeof gapSchema>>;
-export type Coverage = Readonly<z.infer<typeof coverageSchema>>;
+export type ArchiveCoverage = Readonly<z.infer<typeof coverageSchema>>;
 
-export const newCoverage = (startedWallMs: number): Coverage => ({
+export const newCoverage = (startedWallMs: number): ArchiveCoverage => ({
   format: ARCHIVE_FORMAT,
   startedWallMs,
   expiredWallMs: 0,
@@ -63,7 +63,7 @@ function mergeGaps(gaps: readonly ArchiveGap[]): ArchiveGap[] {
   return [{ ...oldest, cause: 'several', detail: 'The period has too many gaps to list.' }, ...merged];
 }
 
-export function mergeCoverage(one: Coverage, other: Coverage): Coverage {
+export function mergeCoverage(one: ArchiveCoverage, other: ArchiveCoverage): ArchiveCoverage {
   const expiredWallMs = Math.max(one.expiredWallMs, other.expiredWallMs);
   return {
     format: ARCHIVE_FORMAT,
@@ -74,7 +74,7 @@ export function mergeCoverage(one: Coverage, other: Coverage): Coverage {
   };
 }
 
-function parseCoverage(content: Buffer): Coverage | null {
+function parseCoverage(content: Buffer): ArchiveCoverage | null {
   try {
     return coverageSchema.parse(JSON.parse(decodeText(content)));
   } catch {
@@ -84,7 +84,7 @@ function parseCoverage(content: Buffer): Coverage | null {
 
 type MergedCoverage = {
   /** Null if no file could be read. */
-  readonly coverage: Coverage | null;
+  readonly coverage: ArchiveCoverage | null;
   /** The files that are damaged, or have a later format. */
   readonly unreadable: readonly StoredFile[];
 };
@@ -93,7 +93,7 @@ export async function readCoverage(
   store: ArchiveStore,
   files: readonly StoredFile[],
 ): Promise<MergedCoverage> {
-  const parts: Coverage[] = [];
+  const parts: ArchiveCoverage[] = [];
   const unreadable: StoredFile[] = [];
   // An archiver copies an old file's content into its own file before it removes the old one, so old files come first.
   for (const file of sortedBy(files, ({ modifiedWallMs }) => modifiedWallMs)) {

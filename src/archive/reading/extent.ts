@@ -1,7 +1,7 @@
 /** What an answer from the archive covers: each topic's complete period, its gaps, and the files that were not read. */
 import { groupBy } from '../../core/primitives/lists.ts';
 import { ArchiveError } from '../archive-error.ts';
-import { type ArchiveGap, type Coverage, readCoverage } from '../format/coverage.ts';
+import { type ArchiveCoverage, type ArchiveGap, readCoverage } from '../format/coverage.ts';
 import { clusterFolder, isCoveragePath, topicFolder, topicOf } from '../format/paths.ts';
 import type { ArchiveStore, StoredFile } from '../stores/store.ts';
 
@@ -41,7 +41,11 @@ export async function listScope(
   );
 }
 
-function completePeriod({ startedWallMs, expiredWallMs, confirmedWallMs }: Coverage): TimeRange | null {
+function completePeriod({
+  startedWallMs,
+  expiredWallMs,
+  confirmedWallMs,
+}: ArchiveCoverage): TimeRange | null {
   const fromWallMs = Math.max(startedWallMs, expiredWallMs);
   return confirmedWallMs > fromWallMs ? { fromWallMs, untilWallMs: confirmedWallMs } : null;
 }

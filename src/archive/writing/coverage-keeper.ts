@@ -1,6 +1,6 @@
 /** Keeps one archiver's coverage file of one topic. */
 import pLimit from 'p-limit';
-import { type Coverage, mergeCoverage, newCoverage, readCoverage } from '../format/coverage.ts';
+import { type ArchiveCoverage, mergeCoverage, newCoverage, readCoverage } from '../format/coverage.ts';
 import { coverageFolder, coveragePath, isCoveragePath } from '../format/paths.ts';
 import { ARCHIVE_LIMITS } from '../limits.ts';
 import type { StoredFile } from '../stores/store.ts';
@@ -102,7 +102,7 @@ export class CoverageKeeper {
     if (this.#coverage === written) this.#hasUnsavedGap = false;
   }
 
-  #merge(news: Partial<Coverage>): void {
+  #merge(news: Partial<ArchiveCoverage>): void {
     this.#coverage = mergeCoverage(this.#coverage, { ...this.#coverage, gaps: [], ...news });
   }
 

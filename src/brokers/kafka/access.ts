@@ -8,7 +8,7 @@ import type { BrokerAccessPorts, ExternalFacts } from '../host.ts';
 import { EXTERNAL_LIMITS } from '../port.ts';
 import { KafkaClient, type Metadata } from './client/kafka-client.ts';
 import { causeOf, loadKafka } from './client/library.ts';
-import type { ClientPool, Lease } from './client-pool.ts';
+import type { BorrowedClient, ClientPool } from './client-pool.ts';
 
 export type Cluster = {
   readonly external: ExternalCluster;
@@ -32,7 +32,7 @@ export async function openCluster(
   external: ExternalCluster,
   ports: BrokerAccessPorts,
   pool: ClientPool,
-): Promise<Result<Cluster & Lease>> {
+): Promise<Result<Cluster & BorrowedClient>> {
   const library = await loadKafka();
   if (!library.ok) return library;
   const { requestTimeoutMs: timeout } = EXTERNAL_LIMITS;

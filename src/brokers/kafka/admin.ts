@@ -1,6 +1,6 @@
 /** Creates topics, and reads and changes their settings. */
 import { EXTERNAL_LIMITS } from '../port.ts';
-import type { KafkaClient, Target } from './client/kafka-client.ts';
+import type { KafkaClient, RequestTarget } from './client/kafka-client.ts';
 
 const TOPIC_RESOURCE = 2;
 /** The `configSource` by which Kafka marks a setting that is the topic's own, and is not inherited from the brokers. */
@@ -8,10 +8,10 @@ const TOPIC_SOURCE = 1;
 const SET = 0;
 const DELETE = 1;
 
-export type TopicSettings = Readonly<Record<string, number | string>>;
+export type KafkaTopicSettings = Readonly<Record<string, number | string>>;
 type Setting = { readonly value: string; readonly isInherited: boolean };
 
-const configsOf = (settings: TopicSettings) =>
+const configsOf = (settings: KafkaTopicSettings) =>
   Object.entries(settings).map(([name, value]) => ({ name, value: String(value) }));
 
 /**
@@ -22,7 +22,7 @@ export async function readSettings(
   client: KafkaClient,
   topics: readonly string[],
   names: readonly string[],
-  broker?: Target,
+  broker?: RequestTarget,
 ): Promise<Map<string, ReadonlyMap<string, Setting> | Error>> {
   if (topics.length === 0) return new Map();
   const resources = topics.map((resourceName) => ({
@@ -30,7 +30,7 @@ export async function readSettings(
     resourceName,
     configurationKeys: [...names],
   }));
-  const askAt = (target: Target) =>
+  const askAt = (target: RequestTarget) =>
     client.ask(target, client.library.describeConfigsV4, resources, false, false);
   const { results } = await (broker === undefined ? client.askAny(askAt) : askAt(broker));
   return new Map(
@@ -84,13 +84,17 @@ export type Placement =
 /** Returns the id of the new topic, or null if a topic of that name exists. */
 export async function createTopic(
   client: KafkaClient,
-  controller: Target,
+  controller: RequestTarget,
   {
     name,
     settings = {},
     isDryRun = false,
     ...placement
-  }: Placement & { readonly name: string; readonly settings?: TopicSettings; readonly isDryRun?: boolean },
+  }: Placement & {
+    readonly name: string;
+    readonly settings?: KafkaTopicSettings;
+    readonly isDryRun?: boolean;
+  },
 ): Promise<string | null> {
   const layout =
     'brokers' in placement

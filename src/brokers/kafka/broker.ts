@@ -13,7 +13,7 @@ import { holderKey } from '../host.ts';
 import type { Sampled, SampleOrder, TopicBroker } from '../port.ts';
 import type { SearchPace } from '../search-pace.ts';
 import { type At, type AtPlace, type Cluster, openCluster, refuseFailure } from './access.ts';
-import { ClientPool, type Lease } from './client-pool.ts';
+import { type BorrowedClient, ClientPool } from './client-pool.ts';
 import { closeTopic, keepClosed, planClosing, reopenTopic } from './closing/closing.ts';
 import { warningsOfLetters } from './dead-letters/leaving.ts';
 import { getLetter, listLetters } from './dead-letters/read.ts';
@@ -103,7 +103,7 @@ async function planMove(here: AtPlace, mayReadMessages: boolean): Promise<Closin
 
 /** Opens each Kafka cluster when one request first needs it. `close` returns the clients to the pool. */
 function clustersOfRequest(brokers: BrokerHost['brokers'], pool: ClientPool) {
-  const opened = new Map<string, Promise<Result<Cluster & Lease>>>();
+  const opened = new Map<string, Promise<Result<Cluster & BorrowedClient>>>();
   /**
    * The number of operations that are still running or have thrown. Unless it is 0 at the end, the clients are closed,
    * because they must not serve another request.

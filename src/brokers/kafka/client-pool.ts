@@ -20,7 +20,7 @@ const POOL_LIMITS = {
 
 type Pooled = { readonly client: KafkaClient; readonly openedMs: number; idleTimer?: NodeJS.Timeout };
 
-export type Lease = {
+export type BorrowedClient = {
   readonly client: KafkaClient;
   /**
    * Returns the client to the pool. If the client has failed or still has requests in flight, the caller closes it
@@ -36,7 +36,7 @@ export class ClientPool {
    * Takes an idle client from the pool, or opens a new one. `cluster` is the key in the pool, so it has to change
    * whenever the arguments of the new client change.
    */
-  lease(cluster: string, open: () => KafkaClient): Lease {
+  lease(cluster: string, open: () => KafkaClient): BorrowedClient {
     const pooled = this.#idle.get(cluster)?.at(-1) ?? { client: open(), openedMs: performance.now() };
     this.#remove(cluster, pooled);
     return { client: pooled.client, giveBack: () => this.#keep(cluster, pooled) };

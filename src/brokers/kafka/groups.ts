@@ -4,7 +4,13 @@ import { EXTERNAL_LIMITS } from '../port.ts';
 import type { AtPlace } from './access.ts';
 import { type Assignment, decodeAssignment, decodeSubscription } from './client/consumer-protocol.ts';
 import { committedOffsets, findCoordinators, type Offsets } from './client/coordinators.ts';
-import { asError, type KafkaClient, type Metadata, orThrow, type Target } from './client/kafka-client.ts';
+import {
+  asError,
+  type KafkaClient,
+  type Metadata,
+  orThrow,
+  type RequestTarget,
+} from './client/kafka-client.ts';
 import { causeOf, consumerGroupDescribe } from './client/library.ts';
 import { isResentGroup } from './client/records.ts';
 
@@ -65,7 +71,7 @@ const CONSUMER_TYPES = ['consumer', ''];
 const UNSEEN_TYPES = ['share', 'streams'];
 const UNSEEN_GROUPS_NAMED = 5;
 
-async function listAt(client: KafkaClient, broker: Target, types = CONSUMER_TYPES) {
+async function listAt(client: KafkaClient, broker: RequestTarget, types = CONSUMER_TYPES) {
   const answer = await client.ask(broker, client.library.listGroupsV4, [], []);
   client.check(answer, 'Describe', 'the cluster');
   return answer.groups.filter(({ protocolType }) => types.includes(protocolType));
@@ -94,7 +100,7 @@ export async function warningsOfUnseenGroups({ client, place }: AtPlace): Promis
 
 async function membersAt(
   client: KafkaClient,
-  coordinator: Target,
+  coordinator: RequestTarget,
   names: string[],
 ): Promise<Map<string, Member[] | Error>> {
   const { library } = client;

@@ -1,11 +1,11 @@
 /** Searches a topic on Kafka. Kafka indexes only the time, so each step reads the partitions between two offsets. */
-import { type Delivery, type MessageLife, SEARCH_LIMITS } from '../../core/primitives/message-life.ts';
+import { type DeliveryStatus, type MessageLife, SEARCH_LIMITS } from '../../core/primitives/message-life.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import { delivery } from '../../core/topics/messages/fates.ts';
 import { isWanted } from '../../core/topics/messages/steps.ts';
 import { EXTERNAL_LIMITS } from '../port.ts';
 import type { SearchPace } from '../search-pace.ts';
-import type { Look, Looked } from '../search-step.ts';
+import type { Looked, SearchLookup } from '../search-step.ts';
 import { NOTHING } from '../search-step.ts';
 import type { AtPlace } from './access.ts';
 import { committedOf } from './client/coordinators.ts';
@@ -51,7 +51,7 @@ async function deliveriesTo(
   at: AtPlace,
   group: string,
   sinceWallMs: number,
-): Promise<(life: MessageLife) => Delivery> {
+): Promise<(life: MessageLife) => DeliveryStatus> {
   const { client, place, facts } = at;
   const committed = await committedOf(client, group, place.topic);
   const ends = await (await openLog(client, place.topic)).offsetsAt('now');
@@ -61,7 +61,7 @@ async function deliveriesTo(
   return ({ id, queue, position, sentWallMs }) => {
     const letter = letters.findLast(({ original }) => original.id === id);
     const offset = committed.get(queue) ?? 0;
-    const unknown = (note: string): Delivery => delivery(group, 'unknown', { note });
+    const unknown = (note: string): DeliveryStatus => delivery(group, 'unknown', { note });
     if (offset > (ends[queue] ?? 0)) return unknown("The group's offset is beyond the end of the queue.");
     if (letter !== undefined)
       return delivery(group, 'dead', {
@@ -117,7 +117,7 @@ export async function oldestLeft(at: AtPlace): Promise<Result<(number | null)[]>
 }
 
 /** Looks up an id of the form `TOPIC-PARTITION-OFFSET`. */
-async function lookAside(at: AtPlace, { wanted, step }: Look): Promise<Looked> {
+async function lookAside(at: AtPlace, { wanted, step }: SearchLookup): Promise<Looked> {
   const [, named, queue, offset] = /^(.+)-(\d{1,9})-(\d{1,15})$/.exec(wanted?.text ?? '') ?? [];
   if (named !== at.place.topic) return NOTHING;
   const { batchAt } = await openExtents(at);
@@ -131,7 +131,7 @@ async function lookAside(at: AtPlace, { wanted, step }: Look): Promise<Looked> {
   return { lives: lives.filter(({ id }) => id === wanted?.text), at: null };
 }
 
-const isWithin = ({ fromWallMs, untilWallMs }: Look['step'], { wallMs }: StoredRecord): boolean =>
+const isWithin = ({ fromWallMs, untilWallMs }: SearchLookup['step'], { wallMs }: StoredRecord): boolean =>
   wallMs >= fromWallMs && wallMs <= untilWallMs;
 
 /**
@@ -139,7 +139,7 @@ const isWithin = ({ fromWallMs, untilWallMs }: Look['step'], { wallMs }: StoredR
  * around the time in a message id compare every record between their offsets, whatever its timestamp, and together
  * leave no gap. Only a search in a time range filters by timestamp, and it reads somewhat past the range's end.
  */
-function matches({ step, wanted }: Look, record: StoredRecord): boolean {
+function matches({ step, wanted }: SearchLookup, record: StoredRecord): boolean {
   if (step.kind === 'range' && !isWithin(step, record)) return false;
   const { id, key, properties, body } = partsOf(record);
   return isWanted(wanted, {
@@ -151,7 +151,7 @@ function matches({ step, wanted }: Look, record: StoredRecord): boolean {
 }
 
 /** Scans the partitions until `limit` messages are found, or half of the request's time is used. */
-async function lookInQueues(at: AtPlace, pace: SearchPace, asked: Look): Promise<Looked> {
+async function lookInQueues(at: AtPlace, pace: SearchPace, asked: SearchLookup): Promise<Looked> {
   const { topic, group } = at.place;
   const log = await openLog(at.client, topic);
   const { step, limit } = asked;
@@ -196,7 +196,7 @@ async function lookInQueues(at: AtPlace, pace: SearchPace, asked: Look): Promise
   return { lives, notes, at: null };
 }
 
-export async function look(at: AtPlace, pace: SearchPace, asked: Look): Promise<Result<Looked>> {
+export async function look(at: AtPlace, pace: SearchPace, asked: SearchLookup): Promise<Result<Looked>> {
   const looked = await (asked.step.kind === 'aside' ? lookAside(at, asked) : lookInQueues(at, pace, asked));
   return accepted({ ...looked, lives: await withDeliveries(at, looked.lives) });
 }

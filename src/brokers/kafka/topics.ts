@@ -6,7 +6,7 @@ import type { Side } from '../../core/topics/sides.ts';
 import type { HostNode } from '../host.ts';
 import { EXTERNAL_LIMITS } from '../port.ts';
 import type { Cluster } from './access.ts';
-import { changeSettings, createTopic, readSettings, type TopicSettings } from './admin.ts';
+import { changeSettings, createTopic, type KafkaTopicSettings, readSettings } from './admin.ts';
 import { isKafkaError, orThrow } from './client/kafka-client.ts';
 import { produce } from './client/partitions.ts';
 import { deadLetterTopic, resentTopic } from './client/records.ts';
@@ -35,7 +35,7 @@ async function createMissing(
   cluster: Cluster,
   names: readonly string[],
   partitions: number,
-  own: TopicSettings = {},
+  own: KafkaTopicSettings = {},
 ): Promise<{ readonly existing: string[]; readonly createdIds: string[] }> {
   const metadata = await cluster.client.metadata(names);
   const missing = names.filter((name) =>
@@ -87,7 +87,7 @@ async function changeOwnLetterTopics(
   { client, external }: Cluster,
   names: readonly string[],
   node: Node,
-  change: TopicSettings,
+  change: KafkaTopicSettings,
 ): Promise<void> {
   const settings = await readSettings(client, names, ['max.message.bytes']);
   const created = names.filter((name) => {

@@ -4,7 +4,7 @@
  * A topic's permission would only change routes.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { BrokerAnswer, MoveAsk } from '../../core/leader/rocketmq-port.ts';
+import type { MoveAsk, RocketmqProbeAnswer } from '../../core/leader/rocketmq-port.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import type { AdminConnection } from '../../rocketmq/client/admin-connection.ts';
@@ -64,7 +64,11 @@ async function drain(master: AdminConnection, slave: AdminConnection): Promise<R
   return accepted(false);
 }
 
-async function closeMaster(connect: Connect, address: string, slaveAddress: string): Promise<BrokerAnswer> {
+async function closeMaster(
+  connect: Connect,
+  address: string,
+  slaveAddress: string,
+): Promise<RocketmqProbeAnswer> {
   const drained = await connect(slaveAddress, (slave) =>
     connect(address, async (master) => {
       // Do not close a master whose log end cannot be read: the slave's copy could not be confirmed, and producers
@@ -80,7 +84,7 @@ async function closeMaster(connect: Connect, address: string, slaveAddress: stri
   return drained.value ? { kind: 'acknowledged' } : { kind: 'answeredError', code: 0, remark };
 }
 
-async function reopenMaster(connect: Connect, address: string): Promise<BrokerAnswer> {
+async function reopenMaster(connect: Connect, address: string): Promise<RocketmqProbeAnswer> {
   const wasClosed = await connect(address, (master) => setClosure(master, 0));
   if (!wasClosed.ok) return { kind: 'refused', error: wasClosed.refusal.message };
   return wasClosed.value
@@ -88,7 +92,7 @@ async function reopenMaster(connect: Connect, address: string): Promise<BrokerAn
     : { kind: 'answeredError', code: 0, remark: 'it was open' };
 }
 
-export function runMoveStep(connect: Connect, address: string, ask: MoveAsk): Promise<BrokerAnswer> {
+export function runMoveStep(connect: Connect, address: string, ask: MoveAsk): Promise<RocketmqProbeAnswer> {
   switch (ask.kind) {
     case 'awaitCopy':
       return awaitCopy(connect, { slaveAddress: address, masterAddress: ask.masterAddress });

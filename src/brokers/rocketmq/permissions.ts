@@ -5,14 +5,14 @@ import type { Reconciled } from '../../core/topics/samples.ts';
 import type { SdkTopic } from '../../core/topics/sdk-topics.ts';
 import type { SetTask } from '../../core/topics/tasks.ts';
 import type { AdminConnection } from '../../rocketmq/client/admin-connection.ts';
-import type { TopicConfig } from '../../rocketmq/wire/messages/admin.ts';
+import type { ListedTopicConfig } from '../../rocketmq/wire/messages/admin.ts';
 import { readTopics } from './requests.ts';
 
 type Inputs = {
   readonly task: SetTask;
   readonly sdkTopics: readonly SdkTopic[];
   /** The master's topics before the reconciliation changed any. */
-  readonly held: ReadonlyMap<string, TopicConfig>;
+  readonly held: ReadonlyMap<string, ListedTopicConfig>;
   readonly before: Reconciled | null;
   readonly wallMs: number;
 };
@@ -22,9 +22,9 @@ type ReadBack = {
   readonly refusals: NonNullable<Reconciled['refusals']>;
 };
 
-export const isOpen = ({ perm }: TopicConfig): boolean => (perm & PERMISSION_BITS.write) !== 0;
+export const isOpen = ({ perm }: ListedTopicConfig): boolean => (perm & PERMISSION_BITS.write) !== 0;
 
-export const notKeptText = (topic: string, config: TopicConfig): string =>
+export const notKeptText = (topic: string, config: ListedTopicConfig): string =>
   `Topic ${topic} is still ${isOpen(config) ? 'open' : 'closed'} to writes, although the broker has accepted the change. Look for another tool that manages the topic.`;
 
 /** Whether each topic should be open. Of the SDK's topics it has only the closed ones; `side.ts` reads their opening back. */

@@ -9,17 +9,17 @@ import { unreachable } from '../../core/primitives/assert.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { countsOn } from '../../core/primitives/queue-counts.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
-import type { NextPhase } from '../../core/state/rocketmq/queue-changes.ts';
+import type { NextRocketmqChangePhase } from '../../core/state/rocketmq/queue-changes.ts';
 import { GOVERNANCE_LIMITS } from '../../core/topics/limits.ts';
 import type { Aged } from '../../core/topics/samples.ts';
 import type { QueueChangeTask } from '../../core/topics/tasks.ts';
-import type { AdminConnection, AdminRequest } from '../../rocketmq/client/admin-connection.ts';
+import type { AdminConnection, BrokerAdminRequest } from '../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
 import {
   allOffsetsSchema,
   type GroupConfig,
   groupListSchema,
-  type TopicConfig,
+  type ListedTopicConfig,
 } from '../../rocketmq/wire/messages/admin.ts';
 import type { BrokerHost } from '../host.ts';
 import type { Procedure } from '../port.ts';
@@ -53,7 +53,7 @@ type QueueChangeRound = {
   /** For each set that gives up queues: the end offsets of its delay levels after producers had switched to the new queues. */
   readonly delayEnds: readonly (readonly number[])[] | null;
   readonly waitsFor: readonly string[];
-  readonly next: NextPhase | null;
+  readonly next: NextRocketmqChangePhase | null;
 };
 
 type QueueChangePorts = {
@@ -65,7 +65,7 @@ type QueueChangePorts = {
 type Place = QueueChangeTask['sets'][number];
 type Held = Omit<TopicAtMaster, 'master'> & {
   readonly place: Place;
-  readonly config: TopicConfig | undefined;
+  readonly config: ListedTopicConfig | undefined;
   readonly groups: ReadonlyMap<string, GroupConfig>;
   /** The groups that have offsets of the topic here, or members that subscribe to it. Broadcasting groups commit none. */
   readonly readers: readonly string[];
@@ -156,7 +156,7 @@ class SetsRound {
    * The requests that create or update the topic and its consumer groups on one master. A broker set that is new to the
    * topic gets the settings that they have on the topic's other sets.
    */
-  #settingsFor({ place, topic, config, groups }: Held): AdminRequest[] {
+  #settingsFor({ place, topic, config, groups }: Held): BrokerAdminRequest[] {
     const { from } = this.#task.change;
     const isNew = (set: string): boolean => countsOn(from, set).readQueues === 0;
     const model = isNew(place.set) ? this.#held.find(({ set }) => !isNew(set))?.config : undefined;
@@ -182,7 +182,7 @@ class SetsRound {
    * with `CONSUME_FROM_LAST_OFFSET` would skip the messages that a new queue received before the consumer discovered
    * it.
    */
-  async #offsetsFor(at: TopicAtMaster): Promise<Result<AdminRequest[]>> {
+  async #offsetsFor(at: TopicAtMaster): Promise<Result<BrokerAdminRequest[]>> {
     const { from, to, phase } = this.#task.change;
     const { readQueues, writeQueues } = countsOn(from, at.set);
     const extents = await extentsOf(
@@ -274,7 +274,8 @@ class SetsRound {
     const { from, to, phase } = this.#task.change;
     const { clientPollMs } = this.#ports;
     const { rebalancePeriodMs } = GOVERNANCE_LIMITS;
-    const goOn = (next: NextPhase): Result<Verdict> => accepted({ next, waitsFor: [], delayEnds: null });
+    const goOn = (next: NextRocketmqChangePhase): Result<Verdict> =>
+      accepted({ next, waitsFor: [], delayEnds: null });
     const wait = (what: string): Result<Verdict> =>
       accepted({ next: null, waitsFor: [what], delayEnds: null });
     // Wait for two route polls, because a producer may miss one.

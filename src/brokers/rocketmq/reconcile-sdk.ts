@@ -9,9 +9,9 @@ import { isRocketmqName } from '../../core/state/tier/external-clusters.ts';
 import type { SdkReconciled } from '../../core/topics/samples.ts';
 import type { HostedTopic, SdkTopic } from '../../core/topics/sdk-topics.ts';
 import type { SetTask } from '../../core/topics/tasks.ts';
-import type { AdminConnection, AdminRequest } from '../../rocketmq/client/admin-connection.ts';
+import type { AdminConnection, BrokerAdminRequest } from '../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
-import type { GroupConfig, TopicConfig } from '../../rocketmq/wire/messages/admin.ts';
+import type { GroupConfig, ListedTopicConfig } from '../../rocketmq/wire/messages/admin.ts';
 import {
   askEach,
   askForEach,
@@ -51,7 +51,7 @@ type GroupTables = {
  * earlier reconciliation found.
  */
 type Known = GroupTables & {
-  readonly topics: ReadonlyMap<string, TopicConfig>;
+  readonly topics: ReadonlyMap<string, ListedTopicConfig>;
   readonly adopted: ReadonlySet<string>;
 };
 
@@ -198,7 +198,7 @@ class SdkStep {
     if (!extents.ok) return extents;
     const commits = [...extents.value].flatMap(([queueId, { minOffset }]) =>
       lackingIn(queueId).map(
-        (consumerGroup): AdminRequest => ({
+        (consumerGroup): BrokerAdminRequest => ({
           code: ADMIN_REQUEST.updateConsumerOffset,
           fields: { topic, consumerGroup, queueId, commitOffset: minOffset },
         }),

@@ -14,9 +14,9 @@ import { RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
 import { GOVERNANCE_LIMITS } from '../../core/topics/limits.ts';
 import type { Reconciled, SdkReconciled, TopicTraits } from '../../core/topics/samples.ts';
 import type { SetTask } from '../../core/topics/tasks.ts';
-import type { AdminConnection, AdminRequest } from '../../rocketmq/client/admin-connection.ts';
+import type { AdminConnection, BrokerAdminRequest } from '../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
-import type { GroupConfig, TopicConfig } from '../../rocketmq/wire/messages/admin.ts';
+import type { GroupConfig, ListedTopicConfig } from '../../rocketmq/wire/messages/admin.ts';
 import { readPermissionsBack } from './permissions.ts';
 import { reconcileSdkTopics, type SdkPorts } from './reconcile-sdk.ts';
 import { recordSettings } from './record-settings.ts';
@@ -33,7 +33,7 @@ export type ReconcilePorts = {
   readonly sdk: SdkPorts;
 };
 
-type Topics = ReadonlyMap<string, TopicConfig>;
+type Topics = ReadonlyMap<string, ListedTopicConfig>;
 
 /**
  * Of the topics that are in the routes but missing on the master, returns those that it had not yet copied when it was
@@ -145,7 +145,11 @@ class Reconciler {
     return accepted(read.value.closedTopics);
   }
 
-  async #change(noun: 'Topic' | 'Consumer group', name: string, request: AdminRequest): Promise<boolean> {
+  async #change(
+    noun: 'Topic' | 'Consumer group',
+    name: string,
+    request: BrokerAdminRequest,
+  ): Promise<boolean> {
     const done = await this.#master.ask(request);
     if (!done.ok) this.#refusals.push({ name, message: `${noun} ${name}: ${done.refusal.message}` });
     return done.ok;
@@ -155,7 +159,7 @@ class Reconciler {
    * Also sends the changes to the slaves, which copy from their master only every 12 s and may be elected
    * sooner. A slave that fails here still gets them with its next copy.
    */
-  async #tellSlaves(requests: readonly AdminRequest[]): Promise<void> {
+  async #tellSlaves(requests: readonly BrokerAdminRequest[]): Promise<void> {
     if (requests.length === 0) return;
     const tell = (slave: AdminConnection): Promise<Result<unknown>> => askEach(slave, requests);
     await Promise.all(this.#task.slaveAddresses.map((address) => this.#ports.connect(address, tell)));
@@ -166,7 +170,7 @@ class Reconciler {
     const held =
       declaredGroups.length === 0 ? accepted(new Map<string, GroupConfig>()) : await readGroups(this.#master);
     if (!held.ok) return held;
-    const taken: AdminRequest[] = [];
+    const taken: BrokerAdminRequest[] = [];
     for (const { name, mayConsume } of declaredGroups) {
       const config = held.value.get(name);
       const consumeEnable = mayConsume ?? config?.consumeEnable ?? true;
@@ -210,7 +214,7 @@ class Reconciler {
   }
 
   async #remove(topics: readonly string[]): Promise<void> {
-    const requestOf = (topic: string): AdminRequest => ({
+    const requestOf = (topic: string): BrokerAdminRequest => ({
       code: ADMIN_REQUEST.deleteTopic,
       fields: { topic },
     });

@@ -10,7 +10,7 @@ import { accepted, type Refusal, type Result, refused } from '../../core/primiti
 import type { QueueReposition, Reposition, Repositioned } from '../../core/topics/reposition.ts';
 import { refuseUnreadTopic } from '../../core/topics/reposition.ts';
 import type { SetTask } from '../../core/topics/tasks.ts';
-import type { AdminConnection, AdminRequest } from '../../rocketmq/client/admin-connection.ts';
+import type { AdminConnection, BrokerAdminRequest } from '../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
 import { consumeStatsSchema } from '../../rocketmq/wire/messages/admin.ts';
 import { askEach, askForEach, type Connect, readExtents, readMembers, readOffsets } from './requests.ts';
@@ -185,7 +185,7 @@ async function move(connect: Connect, planned: Planned, order: Reposition): Prom
     fields: { topic, consumerGroup, queueId: row.queue, commitOffset: offset },
   }));
   if (commits.length === 0) return [];
-  const reset = (fields: AdminRequest['fields']): AdminRequest => ({
+  const reset = (fields: BrokerAdminRequest['fields']): BrokerAdminRequest => ({
     code: ADMIN_REQUEST.resetOffset,
     fields: { topic, group: consumerGroup, ...fields },
   });

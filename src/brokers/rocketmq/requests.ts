@@ -4,7 +4,7 @@ import type { GroupName } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import { GOVERNANCE_LIMITS } from '../../core/topics/limits.ts';
 import type { SetTask } from '../../core/topics/tasks.ts';
-import { AdminConnection, type AdminRequest } from '../../rocketmq/client/admin-connection.ts';
+import { AdminConnection, type BrokerAdminRequest } from '../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST, RESPONSE } from '../../rocketmq/wire/codes.ts';
 import {
   allGroupsSchema,
@@ -14,7 +14,7 @@ import {
   clientVersionText,
   consumerConnectionsSchema,
   type GroupConfig,
-  type TopicConfig,
+  type ListedTopicConfig,
   topicStatsSchema,
 } from '../../rocketmq/wire/messages/admin.ts';
 import { jsonBody } from '../../rocketmq/wire/parse.ts';
@@ -50,7 +50,7 @@ export async function askForEach<Item, Value>(
 
 export const askEach = (
   broker: AdminConnection,
-  requests: readonly AdminRequest[],
+  requests: readonly BrokerAdminRequest[],
 ): Promise<Result<unknown>> => askForEach(requests, (request) => broker.ask(request));
 
 /** Reads the members of a consumer group that are connected to this broker. The list is empty if there are none. */
@@ -92,7 +92,9 @@ export async function readExtents(broker: AdminConnection, topic: string) {
     : stats;
 }
 
-export async function readTopics(broker: AdminConnection): Promise<Result<ReadonlyMap<string, TopicConfig>>> {
+export async function readTopics(
+  broker: AdminConnection,
+): Promise<Result<ReadonlyMap<string, ListedTopicConfig>>> {
   const all = await broker.read(allTopicsSchema, { code: ADMIN_REQUEST.getAllTopics });
   return all.ok ? accepted(all.value.topicConfigTable) : all;
 }
@@ -113,7 +115,7 @@ export async function readGroupTables(broker: AdminConnection) {
   return offsets.ok ? accepted({ groups: groups.value, offsets: offsets.value.offsetTable }) : offsets;
 }
 
-export function updateTopic(topic: string, { attributes, ...config }: TopicConfig): AdminRequest {
+export function updateTopic(topic: string, { attributes, ...config }: ListedTopicConfig): BrokerAdminRequest {
   const added = Object.entries(attributes ?? {}).map(([name, value]) => `+${name}=${value}`);
   return {
     code: ADMIN_REQUEST.updateTopic,
@@ -125,7 +127,7 @@ export function updateTopic(topic: string, { attributes, ...config }: TopicConfi
  * Builds the request that creates or updates a consumer group. It replaces the whole record, except for the attributes,
  * which it lists as changes.
  */
-export const updateGroup = (groupName: string, config: GroupConfig | undefined): AdminRequest => ({
+export const updateGroup = (groupName: string, config: GroupConfig | undefined): BrokerAdminRequest => ({
   code: ADMIN_REQUEST.updateGroup,
   body: jsonBody({ ...config, groupName, attributes: {} }),
 });

@@ -8,7 +8,7 @@ import { sum } from '../../core/primitives/lists.ts';
 import { RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
 import { FLOW_LIMITS } from '../../core/topics/flows/limits.ts';
 import { GOVERNANCE_LIMITS } from '../../core/topics/limits.ts';
-import type { Rewind, SampledQueue, SetSample, Vanished } from '../../core/topics/samples.ts';
+import type { Rewind, SampledQueue, SetSample, VanishedMessages } from '../../core/topics/samples.ts';
 import type { SetTask } from '../../core/topics/tasks.ts';
 import { type Connect, readOffsets } from './requests.ts';
 
@@ -119,7 +119,7 @@ export async function followRewinds(
   const open = earlier.rewinds ?? [];
   const isSameMaster = earlier.master === sample.master;
   const found = isSameMaster ? newRewinds(before, now, open, wallMs) : [];
-  const undone = (isSameMaster ? [] : open).flatMap((rewind): Vanished | [] => {
+  const undone = (isSameMaster ? [] : open).flatMap((rewind): VanishedMessages | [] => {
     const { topic, consumerGroup } = rewind;
     const messages = hasSurvived(rewind, task.masterAddress, now) ? 0 : passedOver(rewind, before, now);
     return messages === 0 ? [] : { topic, consumerGroup, messages, wallMs };

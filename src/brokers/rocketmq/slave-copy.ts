@@ -4,7 +4,7 @@
  */
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { BrokerAnswer } from '../../core/leader/rocketmq-port.ts';
+import type { RocketmqProbeAnswer } from '../../core/leader/rocketmq-port.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import type { AdminConnection } from '../../rocketmq/client/admin-connection.ts';
@@ -166,7 +166,7 @@ export async function copyOffsetsForSlaves(
 export async function awaitCopy(
   connect: Connect,
   { slaveAddress, masterAddress, permissionOfTopic }: CopyOrder,
-): Promise<BrokerAnswer> {
+): Promise<RocketmqProbeAnswer> {
   const beganMs = performance.now();
   const wanted = await connect(masterAddress, (master) => readMetadata(master, permissionOfTopic));
   for (;;) {

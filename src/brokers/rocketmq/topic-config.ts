@@ -2,7 +2,7 @@
 import { type Result, refused } from '../../core/primitives/refusal.ts';
 import { type DeclaredTopic, PERMISSION_BITS } from '../../core/state/rocketmq/broker-set-state.ts';
 import type { HostedTopic } from '../../core/topics/sdk-topics.ts';
-import type { TopicConfig } from '../../rocketmq/wire/messages/admin.ts';
+import type { ListedTopicConfig } from '../../rocketmq/wire/messages/admin.ts';
 
 /**
  * The proxy refuses a message whose type differs from its topic's. A topic of type MIXED accepts plain, ordered and
@@ -16,7 +16,10 @@ export const PLAIN_TOPIC = { topicSysFlag: 0, topicFilterType: 'SINGLE_TAG', ord
  * The configuration to send; null if the master already has the topic as declared. Read queues are never
  * lowered here, because they may hold messages: only a queue change does that.
  */
-export function declaredChange(declared: DeclaredTopic, held: TopicConfig | undefined): TopicConfig | null {
+export function declaredChange(
+  declared: DeclaredTopic,
+  held: ListedTopicConfig | undefined,
+): ListedTopicConfig | null {
   const { readQueues = 0, writeQueues = 0 } = declared.queues[0] ?? {};
   const wanted = Object.entries(declared.attributes).map(
     ([name, value]) => [name.replace(/^\+/, ''), value] as const,
@@ -43,7 +46,7 @@ export function declaredChange(declared: DeclaredTopic, held: TopicConfig | unde
  * Adds the type MIXED to a topic that has no message type. Without a type, a proxy accepts only plain messages, and
  * refuses the SDK's ordered and delayed ones.
  */
-export function withMixedType(declared: DeclaredTopic, held: TopicConfig | undefined): DeclaredTopic {
+export function withMixedType(declared: DeclaredTopic, held: ListedTopicConfig | undefined): DeclaredTopic {
   const names = Object.keys({ ...held?.attributes, ...declared.attributes });
   return names.some((name) => /^\+?message\.type$/.test(name))
     ? declared
@@ -56,8 +59,8 @@ export const permissionOf = (isWritable: boolean): number =>
 /** The same as `declaredChange`, for a topic of an external cluster. A topic that exists keeps its number of queues. */
 export function hostedChange(
   { queues, isWritable }: HostedTopic,
-  held: TopicConfig | undefined,
-): TopicConfig | null {
+  held: ListedTopicConfig | undefined,
+): ListedTopicConfig | null {
   if (held === undefined) {
     const perm = permissionOf(isWritable ?? true);
     return { ...PLAIN_TOPIC, readQueueNums: queues, writeQueueNums: queues, perm, attributes: MIXED_TYPE };

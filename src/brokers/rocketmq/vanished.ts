@@ -8,7 +8,7 @@ import type { Result } from '../../core/primitives/refusal.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
 import { RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
 import { FLOW_LIMITS } from '../../core/topics/flows/limits.ts';
-import type { SampledQueue, SetSample, Vanished } from '../../core/topics/samples.ts';
+import type { SampledQueue, SetSample, VanishedMessages } from '../../core/topics/samples.ts';
 import type { SetTask } from '../../core/topics/tasks.ts';
 import type { AdminConnection } from '../../rocketmq/client/admin-connection.ts';
 import type { BrokerHost } from '../host.ts';
@@ -56,7 +56,7 @@ export async function findVanished(
   { declaredTopics }: SetTask,
   before: SetSample,
   now: SetSample,
-): Promise<Result<Vanished[]>> {
+): Promise<Result<VanishedMessages[]>> {
   const { wallMs } = brokers.clock.now();
   // Ask the master itself, because a sample covers only the topics in the routes, and those follow the master late.
   const lostQueues = async ({ topic, queues }: Unread): Promise<Result<readonly SampledQueue[]>> => {
@@ -76,7 +76,7 @@ export async function findVanished(
   const isShown = isShownIn(now);
   const found = await askForEach(
     unread.filter((one) => !isShown(one)),
-    async (suspect): Promise<Result<Vanished[]>> => {
+    async (suspect): Promise<Result<VanishedMessages[]>> => {
       const lost = await lostQueues(suspect);
       if (!lost.ok) return lost;
       const messages = sum(lost.value.map(({ behind }) => behind));

@@ -12,12 +12,12 @@ import type { TopicState } from '../../core/state/topic-view.ts';
 import type { InfoFields } from '../../redis/info-report.ts';
 import { ownerOf } from './catalog.ts';
 import { STREAM_LIMITS } from './limits.ts';
-import { type Hold, limitsOf, type Retained } from './retention.ts';
+import { limitsOf, type RetentionHold, type RetentionResult } from './retention.ts';
 import type { Stall } from './stalls.ts';
 import type { UndeclaredQueues } from './undeclared.ts';
 
 /** What the last round found for a topic that has Streams on this master. */
-export type TopicFindings = Pick<Retained, 'hold' | 'nearLimit'> & {
+export type TopicFindings = Pick<RetentionResult, 'hold' | 'nearLimit'> & {
   readonly topic: Topic;
   readonly hasReaders: boolean;
   /** The topic's size on this master. It is measured only while memory is short, and is 0 otherwise. */
@@ -37,7 +37,7 @@ export type ShortMemory = {
 };
 
 type Loss = { readonly topic: Topic; readonly messages: number };
-export type Vanished = Loss & { readonly isLowerBound: boolean };
+export type VanishedLoss = Loss & { readonly isLowerBound: boolean };
 
 type Findings = {
   readonly state: TopicState;
@@ -47,7 +47,7 @@ type Findings = {
   readonly declared: readonly Topic[];
   readonly undeclared: readonly UndeclaredQueues[];
   readonly dropped: readonly Loss[];
-  readonly vanished: readonly Vanished[];
+  readonly vanished: readonly VanishedLoss[];
   readonly memory: ShortMemory | null;
   readonly delayedBytes: number;
   readonly stalls: readonly Stall[];
@@ -72,12 +72,12 @@ function named(state: TopicState, topic: Topic, consumerGroup: string): string {
   return `${consumerGroup} (${owner === '' ? 'no owner' : `owner: ${owner}`})`;
 }
 
-const holderText = (state: TopicState, topic: Topic, hold: Hold | null): string =>
+const holderText = (state: TopicState, topic: Topic, hold: RetentionHold | null): string =>
   hold === null || hold.consumerGroup === null
     ? 'No consumer group reads the topic.'
     : `Consumer group ${named(state, topic, hold.consumerGroup)} has not acknowledged the topic's oldest messages.`;
 
-const heldText = (state: TopicState, topic: Topic, hold: Hold): string =>
+const heldText = (state: TopicState, topic: Topic, hold: RetentionHold): string =>
   `${holderText(state, topic, hold)} Start, resume or add consumers. Only if the group is abandoned, remove it from the topic: ${commandFor(topic, 'topic retention forget', hold.consumerGroup ?? 'CONSUMER-GROUP')}`;
 
 function whyKept(state: TopicState, { topic, hold, hasReaders }: TopicFindings): string {

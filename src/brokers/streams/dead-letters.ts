@@ -10,7 +10,7 @@ import {
 import { DEAD_LETTER_FIELDS, deadLettersKey, settledLettersKey, streamKey } from '../../core/streams/keys.ts';
 import type { DeadLetter } from '../../core/topics/messages/dead-letters.ts';
 import { partsOfId } from '../../core/topics/messages/dead-letters.ts';
-import type { Command } from '../../redis/connections.ts';
+import type { RedisCommand } from '../../redis/connections.ts';
 import { STREAM_LIMITS } from './limits.ts';
 import {
   bytesReply,
@@ -131,7 +131,7 @@ export function settleCommand(
   of: StreamSubscription,
   action: 'resend' | 'drop',
   { id, queue }: DeadLetter,
-): Command {
+): RedisCommand {
   const { entryId } = partsOfId(id);
   if (action === 'drop') return ['XDEL', keyOf(of), entryId];
   // The topic may have fewer queues by now.
@@ -145,7 +145,7 @@ export const noteSettledCommand = (
   { topic, consumerGroup }: StreamSubscription,
   action: 'resend' | 'drop',
   { messageId }: DeadLetter,
-): Command =>
+): RedisCommand =>
   script(
     NOTE_SETTLED_SCRIPT,
     [settledLettersKey(topic.cluster, topic.name, consumerGroup)],

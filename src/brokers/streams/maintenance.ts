@@ -10,12 +10,12 @@ import { CONSUMERS_LEVEL, GOVERNANCE_LEVEL } from '../../core/state/state-parts.
 import type { Catalog } from './catalog.ts';
 import { type MaintenanceTiming, STREAM_LIMITS } from './limits.ts';
 import { type MaintenancePorts, MasterMaintenance } from './master-maintenance.ts';
-import type { AccessSettings } from './master-session.ts';
+import type { MasterAccessSettings } from './master-session.ts';
 
 /** The worker's scheduler calls `tick` once a round. */
 export function streamMaintenance(
   ports: MaintenancePorts & {
-    readonly settings: AccessSettings;
+    readonly settings: MasterAccessSettings;
     readonly timing: MaintenanceTiming;
     readonly catalog: Catalog;
   },

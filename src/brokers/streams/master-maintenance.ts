@@ -26,9 +26,9 @@ import { clearLeftoverCuts } from './changes/cuts.ts';
 import { ClockWatch } from './clock-watch.ts';
 import { hasDelayedMessages, moveDueMessages } from './delayed-delivery.ts';
 import { type MaintenanceTiming, STREAM_LIMITS } from './limits.ts';
-import { type AccessPorts, type AccessSettings, allOf, MasterSession } from './master-session.ts';
-import { applyRetention, NOTHING_RETAINED, type Retained, type RetentionTask } from './retention.ts';
-import { followProgress, type Progress, stallsOf } from './stalls.ts';
+import { type AccessPorts, allOf, type MasterAccessSettings, MasterSession } from './master-session.ts';
+import { applyRetention, NOTHING_RETAINED, type RetentionResult, type RetentionTask } from './retention.ts';
+import { followProgress, type QueueProgress, stallsOf } from './stalls.ts';
 import { UndeclaredScan } from './undeclared.ts';
 import { VanishWatch } from './vanished.ts';
 
@@ -44,7 +44,7 @@ export type MaintenancePorts = AccessPorts & {
 };
 
 type Shared = MaintenancePorts & {
-  readonly settings: AccessSettings;
+  readonly settings: MasterAccessSettings;
   readonly timing: MaintenanceTiming;
   readonly catalog: Catalog;
   /** The maintenance of all masters, including this one. */
@@ -59,9 +59,9 @@ type Shared = MaintenancePorts & {
 type TopicRun = {
   consumerGroups: readonly string[] | null;
   messages: number;
-  size: Retained['size'];
+  size: RetentionResult['size'];
   findings: TopicFindings | null;
-  progress: readonly Progress[];
+  progress: readonly QueueProgress[];
   failure: Refusal | null;
   /** Since when the leader has shown the alert that the topic is near a retention limit. */
   warnedSinceMs: number | null;
@@ -405,7 +405,7 @@ export class MasterMaintenance {
    * Reports the read positions, from which the leader learns which consumers read without being registered with
    * pollux.
    */
-  #tellPositions(topic: Topic, streams: readonly FoundStream[], lastIds: Retained['lastIds']): void {
+  #tellPositions(topic: Topic, streams: readonly FoundStream[], lastIds: RetentionResult['lastIds']): void {
     const queues = streams.flatMap(({ key, queue, length, consumerGroups }) => {
       const lastId = length === 0 ? '0-0' : lastIds.get(key);
       return lastId === undefined ? [] : { topic: topic.name, queue, lastId, consumerGroups };

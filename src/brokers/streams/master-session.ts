@@ -15,7 +15,7 @@ import { accountsVersionOf } from '../../core/state/groups/accounts.ts';
 import type { BrokerGroup, MetadataState, Replica } from '../../core/state/state.ts';
 import type { TopicState } from '../../core/state/topic-view.ts';
 import { derivePassword, KEEPER_USER, STREAMS_USER, streamsRules } from '../../redis/access-rules.ts';
-import type { Command, Connection, OpenConnection } from '../../redis/connections.ts';
+import type { OpenConnection, RedisCommand, RedisConnection } from '../../redis/connections.ts';
 import { tlsOf } from '../../redis/group-access.ts';
 import { type InfoFields, parseInfo } from '../../redis/info-report.ts';
 import { REDIS_LIMITS } from '../../redis/limits.ts';
@@ -23,7 +23,10 @@ import { type CallFailure, RENAME_ADVICE } from '../../redis/outcome.ts';
 import { otherTierMarks } from '../../redis/tier-mark.ts';
 import { STREAM_LIMITS } from './limits.ts';
 
-export type AccessSettings = { readonly steeringSecret: string; readonly tls: ConnectionOptions | null };
+export type MasterAccessSettings = {
+  readonly steeringSecret: string;
+  readonly tls: ConnectionOptions | null;
+};
 export type AccessPorts = {
   readonly nodeApi: Pick<NodeApi, 'isCurrent'> & {
     state(): TopicState;
@@ -68,7 +71,7 @@ export async function allOf<Value>(work: readonly Promise<Result<Value>>[]): Pro
  * Scripts are sent in full, not by EVALSHA. A NOSCRIPT error would be counted as an application's error after
  * a planned move.
  */
-export const script = (source: string, keys: readonly string[], values: readonly string[]): Command => [
+export const script = (source: string, keys: readonly string[], values: readonly string[]): RedisCommand => [
   'EVAL',
   source,
   String(keys.length),
@@ -98,14 +101,14 @@ function refusalOf(
 export class MasterSession {
   readonly #ports: SessionPorts;
   readonly #epochRecord: EpochRecord;
-  readonly #connection: Connection;
+  readonly #connection: RedisConnection;
   readonly #password: string;
   #hasKeys = false;
 
   private constructor(
     ports: SessionPorts,
     epochRecord: EpochRecord,
-    connection: Connection,
+    connection: RedisConnection,
     password: string,
   ) {
     this.#ports = ports;
@@ -116,7 +119,7 @@ export class MasterSession {
 
   /** Connects to the group's master. Call {@link MasterSession.look} on the session before any other method. */
   static async open(
-    settings: AccessSettings,
+    settings: MasterAccessSettings,
     ports: SessionPorts,
     key: GroupKey,
   ): Promise<Result<MasterSession>> {
@@ -175,7 +178,7 @@ export class MasterSession {
    * Refuses to send if the epoch has ended, the group was released, or this node cannot confirm that its state is
    * up to date.
    */
-  async ask<Value>(command: Command, reply: z.ZodType<Value>): Promise<Result<Value>> {
+  async ask<Value>(command: RedisCommand, reply: z.ZodType<Value>): Promise<Result<Value>> {
     if (this.#currentGroup() === null) return notActive(this.group.key);
     if (!this.#ports.nodeApi.isCurrent())
       return refused('stale', 'This node cannot confirm that it is current. Ask another one, with --node.');

@@ -18,7 +18,7 @@ import type {
 import { partsOfId } from '../../core/topics/messages/dead-letters.ts';
 import type { Counted } from '../../core/topics/messages/views.ts';
 import type { Reposition, Repositioned } from '../../core/topics/reposition.ts';
-import type { Command } from '../../redis/connections.ts';
+import type { RedisCommand } from '../../redis/connections.ts';
 import {
   consumerGroupsOn,
   countDeadLetters,
@@ -36,7 +36,7 @@ import {
   refuseUnknownDeadLetter,
   settleCommand,
 } from './dead-letters.ts';
-import { type AccessSettings, allOf, integerReply, MasterSession } from './master-session.ts';
+import { allOf, integerReply, type MasterAccessSettings, MasterSession } from './master-session.ts';
 import type { RequestPorts, Visit } from './reposition.ts';
 import { reposition } from './reposition.ts';
 
@@ -56,7 +56,7 @@ function withOtherNodes({ nodeApi }: RequestPorts, refusal: Refusal): Result<nev
 }
 
 async function enter(
-  settings: AccessSettings,
+  settings: MasterAccessSettings,
   ports: RequestPorts,
   key: GroupKey,
 ): Promise<Result<MasterSession>> {
@@ -70,7 +70,7 @@ async function enter(
 
 /** Runs one request, and closes the connections that it has opened. */
 async function visiting<Value>(
-  settings: AccessSettings,
+  settings: MasterAccessSettings,
   ports: RequestPorts,
   request: (visit: Visit) => Promise<Result<Value>>,
 ): Promise<Result<Value>> {
@@ -112,7 +112,7 @@ const partsOf = (visit: Visit, topic: Topic): Promise<Result<Part>>[] =>
     return streams.ok ? accepted({ session, streams: streams.value }) : streams;
   });
 
-type Change = { readonly session: MasterSession; readonly command: Command };
+type Change = { readonly session: MasterSession; readonly command: RedisCommand };
 
 /** Runs the commands, and returns the sum of their answers once enough slaves have confirmed them. */
 async function change(changes: readonly Change[]): Promise<Result<number>> {
@@ -266,7 +266,7 @@ export type StreamRequests = {
   settle(of: StreamSubscription, action: SettleAction, ids: readonly string[]): Promise<Result<Counted>>;
 };
 
-export const streamRequests = (settings: AccessSettings, ports: RequestPorts): StreamRequests => ({
+export const streamRequests = (settings: MasterAccessSettings, ports: RequestPorts): StreamRequests => ({
   forget: (of) => visiting(settings, ports, (visit) => forget(visit, of)),
   reposition: (topics, order) => visiting(settings, ports, (visit) => reposition(visit, topics, order)),
   deadLetters: (of, query) => visiting(settings, ports, (visit) => deadLetters(visit, of, query)),

@@ -10,7 +10,7 @@ import {
   idAtAge,
   isFromFuture,
   type MasterTime,
-  type Sightings,
+  type StreamSightings,
   withSighting,
 } from '../../core/streams/master-clock.ts';
 import { DROP_SCRIPT, TRIM_SCRIPT } from '../../core/streams/trimming.ts';
@@ -50,18 +50,21 @@ export type RetentionTask = {
  * What blocks trimming: the age of the oldest unacknowledged message, and the consumer group that has not
  * acknowledged it. `consumerGroup` is null where no group reads the topic.
  */
-export type Hold = { readonly consumerGroup: string | null; readonly ageMs: number };
+export type RetentionHold = { readonly consumerGroup: string | null; readonly ageMs: number };
 
 type Trimmed = {
   readonly removed: number;
-  readonly hold: Hold | null;
+  readonly hold: RetentionHold | null;
   /** Both maps are keyed by Stream. */
   readonly lastIds: ReadonlyMap<string, string>;
-  readonly sightings: ReadonlyMap<string, Sightings>;
+  readonly sightings: ReadonlyMap<string, StreamSightings>;
 };
-export type Retained = Trimmed & { readonly nearLimit: 'age' | 'size' | null; readonly size: Size | null };
+export type RetentionResult = Trimmed & {
+  readonly nearLimit: 'age' | 'size' | null;
+  readonly size: Size | null;
+};
 
-export const NOTHING_RETAINED: Retained = {
+export const NOTHING_RETAINED: RetentionResult = {
   removed: 0,
   hold: null,
   lastIds: new Map(),
@@ -103,16 +106,16 @@ export const readSightings = async (
   time: MasterTime,
   stream: string,
   lastId: string,
-): Promise<Result<Sightings>> =>
+): Promise<Result<StreamSightings>> =>
   isFromFuture(time, lastId)
-    ? readNote<Sightings>(session, sightingsNote(stream), sightingsSchema, [])
+    ? readNote<StreamSightings>(session, sightingsNote(stream), sightingsSchema, [])
     : accepted([]);
 
 async function updateSightings(
   task: RetentionTask,
   stream: string,
   lastId: string,
-): Promise<Result<Sightings>> {
+): Promise<Result<StreamSightings>> {
   const { session, time } = task;
   const before = await readSightings(session, time, stream, lastId);
   if (!before.ok || !isFromFuture(time, lastId)) return before;
@@ -225,7 +228,7 @@ export function limitsOf(topic: Topic): {
   return { keepMs: Math.min(retention.keepAcknowledgedMs, maxAgeMs), maxAgeMs, maxBytes, isLimited };
 }
 
-export async function applyRetention(task: RetentionTask): Promise<Result<Retained>> {
+export async function applyRetention(task: RetentionTask): Promise<Result<RetentionResult>> {
   const { keepMs, maxAgeMs, maxBytes, isLimited } = limitsOf(task.topic);
   if (!isLimited && task.knownGroups().length === 0) return accepted(NOTHING_RETAINED);
   const trimmed = await trim(task, keepMs);

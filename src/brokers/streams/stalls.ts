@@ -23,7 +23,7 @@ type Lease = { readonly renewals: string | null; readonly sinceMs: number; reado
 type Owner = { readonly member: string; readonly renewals: string | null };
 
 /** The progress of one consumer group on one queue in which it has unread or pending messages. */
-export type Progress = {
+export type QueueProgress = {
   readonly stream: string;
   readonly queue: number;
   readonly consumerGroup: string;
@@ -56,7 +56,7 @@ const fieldsReply = z.array(textReply.nullable());
  * The member that owns the queue. Null without an owner, or if the owner has to wait, during a queue change, until
  * the older messages of other queues are finished.
  */
-async function ownerAtFault({ session, topic }: Look, one: Progress): Promise<Result<Owner | null>> {
+async function ownerAtFault({ session, topic }: Look, one: QueueProgress): Promise<Result<Owner | null>> {
   const { stream, consumerGroup, pending } = one;
   const claim = await session.ask(
     ['HMGET', ownerKey(stream, consumerGroup), 'member', 'renewals'],
@@ -71,7 +71,7 @@ async function ownerAtFault({ session, topic }: Look, one: Progress): Promise<Re
   return cut.ok ? accepted(cut.value[0] !== null && cut.value[1] === null ? null : owner) : cut;
 }
 
-async function judge(look: Look, one: Progress): Promise<Result<Progress>> {
+async function judge(look: Look, one: QueueProgress): Promise<Result<QueueProgress>> {
   const { topic, timing, nowMs } = look;
   const holdsOthersUp = one.hasUnread || (topic.order && one.pending > 1);
   if (nowMs - one.sinceMs < (holdsOthersUp ? timing.stalledMs : timing.stalledAloneMs)) return accepted(one);
@@ -93,10 +93,13 @@ async function judge(look: Look, one: Progress): Promise<Result<Progress>> {
  * Compares a topic's Streams on one master with the previous round. It asks the master only about queues that
  * are overdue.
  */
-export function followProgress(look: Look, before: readonly Progress[]): Promise<Result<Progress[]>> {
+export function followProgress(
+  look: Look,
+  before: readonly QueueProgress[],
+): Promise<Result<QueueProgress[]>> {
   const known = new Map(before.map((one) => [`${one.queue} ${one.consumerGroup} ${one.position}`, one]));
   const open = look.streams.flatMap(({ key: stream, queue, consumerGroups }) =>
-    consumerGroups.flatMap(({ name: consumerGroup, pending, lastDeliveredId }): Progress[] => {
+    consumerGroups.flatMap(({ name: consumerGroup, pending, lastDeliveredId }): QueueProgress[] => {
       const hasUnread = isLater(look.lastIds.get(stream) ?? '0-0', lastDeliveredId);
       if (!hasUnread && pending === 0) return [];
       const position = `${lastDeliveredId} ${pending} ${hasUnread}`;
@@ -110,7 +113,11 @@ export function followProgress(look: Look, before: readonly Progress[]): Promise
 }
 
 /** One stall for each consumer group that has stalled queues. */
-export function stallsOf(topic: Topic, progress: readonly Progress[], timing: MaintenanceTiming): Stall[] {
+export function stallsOf(
+  topic: Topic,
+  progress: readonly QueueProgress[],
+  timing: MaintenanceTiming,
+): Stall[] {
   const stalled = progress.filter(({ stalledAt }) => stalledAt !== null);
   return [...new Set(stalled.map(({ consumerGroup }) => consumerGroup))].map((consumerGroup) => {
     const own = stalled.filter((one) => one.consumerGroup === consumerGroup);

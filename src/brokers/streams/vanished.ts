@@ -12,7 +12,7 @@ import { isLater } from '../../core/streams/entry-ids.ts';
 import { missedByConsumersNote, type NotePlace, vanishedNote } from '../../core/streams/keys.ts';
 import { EXTENT_SCRIPT, WRITE_FIELD_SCRIPT } from '../../core/streams/trimming.ts';
 import type { DriverLogger } from '../../redis/redis-driver.ts';
-import type { Vanished } from './alerts.ts';
+import type { VanishedLoss } from './alerts.ts';
 import { type Catalog, consumerGroupsOn, type FoundStream } from './catalog.ts';
 import type { MaintenanceTiming } from './limits.ts';
 import { allOf, entryIdReply, integerReply, type MasterSession, script } from './master-session.ts';
@@ -94,13 +94,13 @@ export class VanishWatch {
     { readonly epoch: number; readonly streams: ReadonlyMap<string, Seen> }
   >();
   /** The recent losses of messages, by topic name. */
-  readonly #losses = new Map<string, Vanished & { readonly atMs: number }>();
+  readonly #losses = new Map<string, VanishedLoss & { readonly atMs: number }>();
 
   constructor(ports: Ports) {
     this.#ports = ports;
   }
 
-  recentLosses(): Vanished[] {
+  recentLosses(): VanishedLoss[] {
     const { timing, nowMs } = this.#ports;
     for (const [name, { atMs }] of this.#losses)
       if (nowMs() - atMs >= timing.droppedShownMs) this.#losses.delete(name);
@@ -149,7 +149,7 @@ export class VanishWatch {
     return this.#count(session, { topic, messages: missed.value, isLowerBound: true });
   }
 
-  #count(session: MasterSession, { topic, messages, isLowerBound }: Vanished): Promise<Result<unknown>> {
+  #count(session: MasterSession, { topic, messages, isLowerBound }: VanishedLoss): Promise<Result<unknown>> {
     const { logger, nowMs } = this.#ports;
     const earlier = this.#losses.get(topic.name);
     this.#losses.set(topic.name, {

@@ -4,8 +4,8 @@ import type { AnswerOf } from '../../contract/endpoints.ts';
 import { grantText, permits } from '../../core/access/roles.ts';
 import type { Refusal } from '../../core/primitives/refusal.ts';
 import { isRefusedWith } from '../ask.ts';
-import { planReport, type Report } from './reports.ts';
-import { checkOwnCluster, type Target } from './targets.ts';
+import { type EnvironmentReport, planReport } from './reports.ts';
+import { checkOwnCluster, type TargetEnvironment } from './targets.ts';
 
 /**
  * The request fields that come from command-line options. They are sent with the declaration of every
@@ -13,13 +13,16 @@ import { checkOwnCluster, type Target } from './targets.ts';
  */
 export type Terms = Omit<ApplicationRequest, 'application'>;
 
-export const callOf = ({ cluster, declaration }: Target, terms: Terms) => ({
+export const callOf = ({ cluster, declaration }: TargetEnvironment, terms: Terms) => ({
   query: { cluster },
   body: { application: declaration, ...terms },
 });
 
 /** Returns the refusal if the token may not apply the file, and null if it may. */
-function tokenRefusal({ cluster, declaration }: Target, { token }: AnswerOf<'caller'>): Refusal | null {
+function tokenRefusal(
+  { cluster, declaration }: TargetEnvironment,
+  { token }: AnswerOf<'caller'>,
+): Refusal | null {
   const application = `${cluster}/${declaration.name}`;
   const needed = 'That needs a token of its owner, of an operator or of an admin.';
   if (token === null)
@@ -31,7 +34,7 @@ function tokenRefusal({ cluster, declaration }: Target, { token }: AnswerOf<'cal
   };
 }
 
-const withWarning = (report: Report, warning: string): Report => ({
+const withWarning = (report: EnvironmentReport, warning: string): EnvironmentReport => ({
   ...report,
   warnings: [...(report.warnings ?? []), warning],
 });
@@ -40,7 +43,11 @@ const withWarning = (report: Report, warning: string): Report => ({
  * Plans one environment against the current state. The token is checked in a separate request, because a node
  * answers a plan with an unknown token as it answers a reader's.
  */
-async function planAlone(target: Target, terms: Terms, isOnlyPlan: boolean): Promise<Report> {
+async function planAlone(
+  target: TargetEnvironment,
+  terms: Terms,
+  isOnlyPlan: boolean,
+): Promise<EnvironmentReport> {
   const plan = planReport(target, await target.client.call('applicationPlan', callOf(target, terms)));
   if (plan.failure !== undefined) return plan;
   const caller = await target.client.call('caller', {});
@@ -58,7 +65,11 @@ async function planAlone(target: Target, terms: Terms, isOnlyPlan: boolean): Pro
  * Plans an environment a second time, against the state that its tier will have once the file's earlier
  * environments are applied.
  */
-async function planAfter(plan: Report, earlier: readonly Target[], terms: Terms): Promise<Report> {
+async function planAfter(
+  plan: EnvironmentReport,
+  earlier: readonly TargetEnvironment[],
+  terms: Terms,
+): Promise<EnvironmentReport> {
   const { target } = plan;
   const { query, body } = callOf(target, terms);
   const after = earlier.map(({ cluster, declaration }) => ({ cluster, application: declaration }));
@@ -77,12 +88,12 @@ async function planAfter(plan: Report, earlier: readonly Target[], terms: Terms)
 }
 
 export async function planEnvironments(
-  targets: readonly Target[],
+  targets: readonly TargetEnvironment[],
   terms: Terms,
   isOnlyPlan: boolean,
-): Promise<Report[]> {
+): Promise<EnvironmentReport[]> {
   const alone = await Promise.all(targets.map((target) => planAlone(target, terms, isOnlyPlan)));
-  const plans: Report[] = [];
+  const plans: EnvironmentReport[] = [];
   for (const plan of alone) {
     const onSameTier = plans.filter(({ tierId }) => tierId !== undefined && tierId === plan.tierId);
     checkOwnCluster(

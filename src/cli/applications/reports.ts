@@ -12,13 +12,13 @@ import { EXIT, failed, type Outcome } from '../outcome.ts';
 import { lineList, type Paint } from '../terminal.ts';
 import { approvedGrantLines, consentLines } from './grant-text.ts';
 import { isChange, planText, subjectOf } from './plan-text.ts';
-import { type Circumstances, failureIn, type Target } from './targets.ts';
+import { type Circumstances, failureIn, type TargetEnvironment } from './targets.ts';
 
 type PlanAnswer = AnswerOf<'applicationPlan'>;
 
 /** The result in one environment. `changes` is null if no node returned a plan. */
-export type Report = Pick<PlanAnswer, 'request' | 'warnings' | 'approvedGrants' | 'tierId'> & {
-  readonly target: Target;
+export type EnvironmentReport = Pick<PlanAnswer, 'request' | 'warnings' | 'approvedGrants' | 'tierId'> & {
+  readonly target: TargetEnvironment;
   readonly state: 'planned' | 'requested' | 'applied' | 'unchanged' | 'failed' | 'unknown' | 'skipped';
   readonly changes: readonly ApplicationChange[] | null;
   readonly failure?: Outcome;
@@ -30,10 +30,10 @@ export type Report = Pick<PlanAnswer, 'request' | 'warnings' | 'approvedGrants' 
 type Stage = 'plan' | 'check' | 'apply';
 
 export function planReport(
-  target: Target,
+  target: TargetEnvironment,
   answer: AdminAnswer<PlanAnswer>,
   circumstances?: Circumstances,
-): Report {
+): EnvironmentReport {
   if (!answer.ok)
     return {
       target,
@@ -51,7 +51,10 @@ export function planReport(
 
 const UNKNOWN_OUTCOME = 'the node reports an outcome that this release of the command does not know';
 
-export function applyReport(target: Target, answer: AdminAnswer<AnswerOf<'applicationApply'>>): Report {
+export function applyReport(
+  target: TargetEnvironment,
+  answer: AdminAnswer<AnswerOf<'applicationApply'>>,
+): EnvironmentReport {
   if (!answer.ok)
     return {
       target,
@@ -76,26 +79,30 @@ export function applyReport(target: Target, answer: AdminAnswer<AnswerOf<'applic
   };
 }
 
-export const skippedReport = ({ target }: Report): Report => ({ target, state: 'skipped', changes: null });
+export const skippedReport = ({ target }: EnvironmentReport): EnvironmentReport => ({
+  target,
+  state: 'skipped',
+  changes: null,
+});
 
 /** Whether the tier has committed all changes. A RocketMQ master may still be waiting for some of them. */
-const isCommitted = ({ changes, request }: Report): boolean =>
+const isCommitted = ({ changes, request }: EnvironmentReport): boolean =>
   request === undefined &&
   changes?.some(hasUnknownOutcome) !== true &&
   changes?.every(({ outcome, isStored }) => outcome !== 'failed' || isStored) === true;
 
-const mayHaveChanged = ({ state, changes }: Report): boolean =>
+const mayHaveChanged = ({ state, changes }: EnvironmentReport): boolean =>
   state === 'unknown' ||
   state === 'requested' ||
   (changes ?? []).some(({ outcome, isStored }) => outcome === 'done' || outcome === 'begun' || isStored);
 
-const statesOf = (reports: readonly Report[]): string[] =>
+const statesOf = (reports: readonly EnvironmentReport[]): string[] =>
   reports.flatMap((report) => {
     const state = report.state === 'failed' && isCommitted(report) ? 'stored' : stateText(report.state);
     return report.target.name === null ? [] : `${report.target.name} ${state}`;
   });
 
-function requestSummary(reports: readonly Report[]): string {
+function requestSummary(reports: readonly EnvironmentReport[]): string {
   const hasSeveral = reports.length > 1;
   const lines = reports.flatMap(({ target, request }) =>
     request === undefined
@@ -108,14 +115,14 @@ function requestSummary(reports: readonly Report[]): string {
   return lineList(hasSeveral ? [...lines, statesOf(reports).join(', ') + next] : lines);
 }
 
-function successSummary(reports: readonly Report[], stage: Stage): string {
+function successSummary(reports: readonly EnvironmentReport[], stage: Stage): string {
   if (reports.some(({ state }) => state === 'requested')) return requestSummary(reports);
   if (reports.every(({ state }) => state === 'unchanged')) return 'nothing to change';
   const count = counted(reports.flatMap(({ changes }) => changes ?? []).filter(isChange).length, 'change');
   return stage === 'plan' ? `${count} planned; nothing was changed` : `${count} applied`;
 }
 
-function failureSummary(reports: readonly Report[], stage: Stage): string {
+function failureSummary(reports: readonly EnvironmentReport[], stage: Stage): string {
   if (stage !== 'apply') return reports.length > 1 ? 'pollux: no environment was changed' : '';
   if (reports.every(isCommitted))
     return 'pollux: everything is stored, and the tier brings it to the masters by itself; the same command succeeds once they have it';
@@ -128,7 +135,7 @@ function failureSummary(reports: readonly Report[], stage: Stage): string {
 
 function diffsOf(
   paint: Paint,
-  { target, changes, request, approvedGrants = [], warnings = [] }: Report,
+  { target, changes, request, approvedGrants = [], warnings = [] }: EnvironmentReport,
 ): string[] {
   if (changes === null) return [];
   const remarks = lineList([
@@ -139,7 +146,7 @@ function diffsOf(
   return [[planText(paint, target.title, changes), remarks].filter((text) => text !== '').join('\n')];
 }
 
-export function outcomeOfReports(paint: Paint, reports: readonly Report[], stage: Stage): Outcome {
+export function outcomeOfReports(paint: Paint, reports: readonly EnvironmentReport[], stage: Stage): Outcome {
   const failures = reports.flatMap(({ failure }) => failure ?? []);
   const [firstFailure] = failures;
   const environments = reports.map((report) => ({

@@ -10,7 +10,7 @@ import type { Invocation } from '../register.ts';
 import { lineList, oneLine } from '../terminal.ts';
 import type { Environment } from './file.ts';
 
-export type Target = Environment & {
+export type TargetEnvironment = Environment & {
   readonly cluster: string;
   readonly title: string;
   readonly client: AdminClient;
@@ -25,7 +25,7 @@ const tokenVariable = (environment: string): string =>
  * Creates the client for an environment. Anybody who edits the file can point its `nodes` at any host. So the
  * command's general token is sent only to nodes that `--node` or POLLUX_NODES also names.
  */
-function targetOf(invocation: Invocation, environment: Environment): Target {
+function targetOf(invocation: Invocation, environment: Environment): TargetEnvironment {
   const { connection } = invocation;
   const { name, nodes = connection.nodes } = environment;
   const cluster = clusterOfFile(invocation, environment.cluster);
@@ -42,7 +42,10 @@ function targetOf(invocation: Invocation, environment: Environment): Target {
  * Throws CommanderError if two environments name the same cluster of the same tier, because applying one
  * would undo the other.
  */
-export function checkOwnCluster({ name, cluster }: Target, onSameTier: readonly Target[]): void {
+export function checkOwnCluster(
+  { name, cluster }: TargetEnvironment,
+  onSameTier: readonly TargetEnvironment[],
+): void {
   const twin = onSameTier.find((one) => one.cluster === cluster);
   if (twin !== undefined)
     throw usage(
@@ -54,7 +57,7 @@ export function targetsOf(
   invocation: Invocation,
   all: readonly Environment[],
   chosen?: readonly string[],
-): Target[] {
+): TargetEnvironment[] {
   const names = all.flatMap(({ name }) => name ?? []);
   const unknown = chosen?.find((name) => !names.includes(name));
   if (unknown !== undefined)
@@ -75,7 +78,7 @@ export function targetsOf(
  * Returns the advice for a failure whose usual advice does not fit an application's file, such as which
  * variable holds the token.
  */
-function nextStepIn({ name, nodes }: Target, failure: AdminFailure): string | undefined {
+function nextStepIn({ name, nodes }: TargetEnvironment, failure: AdminFailure): string | undefined {
   if (name !== null && isRefusedWith(failure, 'unauthorized'))
     return `put a token of this environment's tier into ${tokenVariable(name)}`;
   if (isRefusedWith(failure, 'unknownGroup')) return "check the file's cluster, and the names under queues";
@@ -95,7 +98,7 @@ export type Circumstances = { readonly subject?: string; readonly next?: string 
  * position in the file.
  */
 export function failureIn(
-  target: Target,
+  target: TargetEnvironment,
   failure: AdminFailure,
   { subject, next }: Circumstances = {},
 ): Outcome {

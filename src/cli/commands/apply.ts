@@ -6,7 +6,12 @@ import { sum } from '../../core/primitives/lists.ts';
 import { readGrant } from '../applications/grant-text.ts';
 import { planText } from '../applications/plan-text.ts';
 import { callOf, planEnvironments, type Terms } from '../applications/planning.ts';
-import { applyReport, outcomeOfReports, type Report, skippedReport } from '../applications/reports.ts';
+import {
+  applyReport,
+  type EnvironmentReport,
+  outcomeOfReports,
+  skippedReport,
+} from '../applications/reports.ts';
 import { targetsOf } from '../applications/targets.ts';
 import { detailedExitCodeOption, withDetailedExitCode } from '../apply-outcome.ts';
 import { collect } from '../option-values.ts';
@@ -50,7 +55,7 @@ type Options = OptionsOf<typeof applyCommand>;
 const TOPICS_COMPARED = 16;
 
 /** Adds to each topic that was created what the brokers hold under its name. */
-async function withHeldWarnings(report: Report): Promise<Report> {
+async function withHeldWarnings(report: EnvironmentReport): Promise<EnvironmentReport> {
   const { target, changes } = report;
   const created = (changes ?? []).filter(
     ({ kind, action, outcome }) => kind === 'topic' && action === 'create' && outcome === 'done',
@@ -86,7 +91,7 @@ function questionAbout(changes: readonly ApplicationChange[]): string {
 /** One changed line can lock a topic's clients out, so a user at a terminal has to agree to that. */
 async function mayMoveTopics(
   { confirm, paint, progress }: Invocation,
-  plans: readonly Report[],
+  plans: readonly EnvironmentReport[],
 ): Promise<boolean> {
   if (confirm === null) return true;
   for (const { target, changes } of plans) {
@@ -106,10 +111,10 @@ async function mayMoveTopics(
  */
 async function applyInOrder(
   { progress }: Invocation,
-  plans: readonly Report[],
+  plans: readonly EnvironmentReport[],
   terms: Terms,
-): Promise<Report[]> {
-  const reports: Report[] = [];
+): Promise<EnvironmentReport[]> {
+  const reports: EnvironmentReport[] = [];
   for (const plan of plans) {
     const { target } = plan;
     const hasFailed = reports.some(({ failure }) => failure !== undefined);

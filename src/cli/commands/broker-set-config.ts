@@ -10,7 +10,7 @@ import {
   fitsPlugIn,
   parseRelease,
   RECOMMENDED_RELEASE,
-  type Release,
+  type ReleaseNumber,
   releaseText,
 } from '../../core/broker-config/releases.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
@@ -26,7 +26,7 @@ type Layout = ReadonlyMap<string, number>;
 const USUAL_LAYOUT = 'idc-a=2,idc-b=1';
 const USUAL_NODE_COUNT = 3;
 
-function readRelease(text: string): Release {
+function readRelease(text: string): ReleaseNumber {
   const release = parseRelease(text);
   if (release === null) throw new InvalidArgumentError(`'${text}' is not a release such as 5.5.0.`);
   if (!canFailOver(release))

@@ -11,7 +11,7 @@ import { type PauseScope, pauseScopeText } from '../../core/streams/pauses.ts';
 import { follow } from '../ask.ts';
 import { maxWaitOption } from '../duration-options.ts';
 import { done, EXIT, failed, type Outcome } from '../outcome.ts';
-import { type Finding, PauseWatch } from '../pause-watch.ts';
+import { type PauseCheck, PauseWatch } from '../pause-watch.ts';
 import type { Invocation, OptionsOf, Subcommand } from '../register.ts';
 import { lineList, oneLine, type Paint, section, table } from '../terminal.ts';
 import { timeText } from '../words.ts';
@@ -58,10 +58,10 @@ export function pauseTable(paint: Paint, { pauses = [] }: Pick<ConsumerGroupAnsw
 async function awaitFinding(
   { progress }: Invocation,
   maxWaitMs: number,
-  look: () => Promise<Finding>,
-): Promise<Finding> {
+  look: () => Promise<PauseCheck>,
+): Promise<PauseCheck> {
   let said = { text: '', atMs: performance.now() };
-  let finding: Finding = { kind: 'waiting', text: '' };
+  let finding: PauseCheck = { kind: 'waiting', text: '' };
   for await (finding of follow(look, { everyMs: LOOK_INTERVAL_MS, forMs: maxWaitMs })) {
     if (finding.kind !== 'waiting') break;
     if (finding.text === said.text || performance.now() - said.atMs < NOTE_INTERVAL_MS) continue;
@@ -72,7 +72,7 @@ async function awaitFinding(
 }
 
 /** `shown` describes the committed change. It is printed regardless of how the wait ended. */
-function outcomeOf(paint: Paint, committed: Committed, shown: string, finding: Finding): Outcome {
+function outcomeOf(paint: Paint, committed: Committed, shown: string, finding: PauseCheck): Outcome {
   switch (finding.kind) {
     case 'done': {
       const { text, warnings } = finding;

@@ -264,7 +264,7 @@ export async function waitUntilActive(
   return { kind: 'late', group, failure };
 }
 
-export type Waiting = { readonly wait: boolean; readonly maxWait: number };
+export type WaitOptions = { readonly wait: boolean; readonly maxWait: number };
 
 const addCommand = () =>
   extend(
@@ -330,7 +330,7 @@ async function addGroup(
 /** Shows the plan, or follows the group until it is active. */
 export async function addedOutcome(
   invocation: Invocation,
-  { name, wait, maxWait: maxWaitMs }: Waiting & { readonly name: string },
+  { name, wait, maxWait: maxWaitMs }: WaitOptions & { readonly name: string },
   terms: Omit<PlannedGroup, 'name'>,
   answer: GroupAddAnswer,
 ): Promise<Outcome> {

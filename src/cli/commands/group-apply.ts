@@ -18,7 +18,7 @@ import { usage } from '../connection.ts';
 import { Claims } from '../groups/claims.ts';
 import { planCreation } from '../groups/creation.ts';
 import type { DeclaredGroup } from '../groups/file.ts';
-import type { GroupPlan, Step } from '../groups/plan.ts';
+import type { GroupFilePlan, GroupPlanStep } from '../groups/plan.ts';
 import { planRelease, planUpdate } from '../groups/update.ts';
 import { collect } from '../option-values.ts';
 import { done, EXIT, failed, type Outcome } from '../outcome.ts';
@@ -50,14 +50,14 @@ type Options = OptionsOf<typeof applyCommand>;
 
 type FilePlan = {
   /** The plans of the groups that differ from the file. Groups without differences are omitted. */
-  readonly plans: readonly GroupPlan[];
+  readonly plans: readonly GroupFilePlan[];
   /** The names of the cluster's groups that the file does not list. The apply leaves them unchanged. */
   readonly unlisted: readonly string[];
 };
 
 type StepState = 'done' | 'failed' | 'unknown' | 'skipped';
 /** The state of each step. The map is empty if no step was run, as with `--plan`. */
-type States = ReadonlyMap<Step, StepState>;
+type States = ReadonlyMap<GroupPlanStep, StepState>;
 
 /**
  * Adds a problem to each new group that would exceed the tier's limit of groups. The node cannot see this,
@@ -65,8 +65,8 @@ type States = ReadonlyMap<Step, StepState>;
  */
 async function withGroupLimit(
   { ask }: Invocation,
-  plans: readonly GroupPlan[],
-): Promise<readonly GroupPlan[]> {
+  plans: readonly GroupFilePlan[],
+): Promise<readonly GroupFilePlan[]> {
   const created = plans.filter(({ action }) => action === 'create');
   if (created.length <= 1) return plans;
   const { groups } = await ask("counting the tier's groups", 'groupList', {});
@@ -89,7 +89,7 @@ async function planFile(
   const listed = await ask('asking for the groups', 'groupList', { query: { cluster } });
   const held = listed.groups.filter((one) => one.cluster === cluster).map(({ name }) => name);
   const claims = new Claims(groups.flatMap(({ servers }) => servers.flatMap(({ id }) => id ?? [])));
-  const plans: GroupPlan[] = [];
+  const plans: GroupFilePlan[] = [];
   const absentServers = new Set(removeServer);
   for (const group of groups) {
     const doing = `planning ${group.name}`;
@@ -118,9 +118,11 @@ async function planFile(
 }
 
 /** Runs the steps in order, until one does not succeed. */
-async function runSteps(plans: readonly GroupPlan[]): Promise<{ states: States; failure: Outcome | null }> {
+async function runSteps(
+  plans: readonly GroupFilePlan[],
+): Promise<{ states: States; failure: Outcome | null }> {
   const steps = plans.flatMap((plan) => plan.steps);
-  const states = new Map<Step, StepState>(steps.map((step) => [step, 'skipped']));
+  const states = new Map<GroupPlanStep, StepState>(steps.map((step) => [step, 'skipped']));
   for (const step of steps) {
     const outcome = await outcomeOf(step.run);
     if (outcome.exit === EXIT.done) {
@@ -138,17 +140,17 @@ async function runSteps(plans: readonly GroupPlan[]): Promise<{ states: States; 
   return { states, failure: null };
 }
 
-function stateOf({ steps }: GroupPlan, states: States): StepState | undefined {
+function stateOf({ steps }: GroupFilePlan, states: States): StepState | undefined {
   const own = steps.map((step) => states.get(step));
   return own.find((state) => state !== 'done') ?? own[0];
 }
 
-function planLines(paint: Paint, plan: GroupPlan, states: States): string[] {
+function planLines(paint: Paint, plan: GroupFilePlan, states: States): string[] {
   const { group, action, steps, problems, keptServers, warnings = [] } = plan;
   const mark = { create: paint.good('+'), update: paint.warning('~'), release: paint.bad('-') }[action];
   const state = stateOf(plan, states);
   const isBroken = state === 'failed' || state === 'unknown';
-  const stepLines = (step: Step): readonly string[] =>
+  const stepLines = (step: GroupPlanStep): readonly string[] =>
     isBroken ? step.lines.map((line) => `${stateText(states.get(step) ?? 'skipped')}: ${line}`) : step.lines;
   const details = [
     ...steps.flatMap(stepLines),
@@ -165,7 +167,7 @@ function planLines(paint: Paint, plan: GroupPlan, states: States): string[] {
   ];
 }
 
-const planJson = (plan: GroupPlan, states: States) => ({
+const planJson = (plan: GroupFilePlan, states: States) => ({
   group: plan.group,
   action: plan.action,
   changes: plan.steps.flatMap(({ lines }) => lines),
@@ -175,7 +177,7 @@ const planJson = (plan: GroupPlan, states: States) => ({
   outcome: stateOf(plan, states),
 });
 
-function refusalOf(plans: readonly GroupPlan[]): Outcome | null {
+function refusalOf(plans: readonly GroupFilePlan[]): Outcome | null {
   const unfit = plans.filter(({ problems }) => problems.length > 0).length;
   const text = `pollux: ${counted(unfit, 'group')} cannot be applied; nothing was changed`;
   return unfit === 0 ? null : { exit: EXIT.refused, json: null, text };

@@ -7,7 +7,7 @@ import { counted } from '../../core/primitives/figure-text.ts';
 import { sortedBy } from '../../core/primitives/lists.ts';
 import {
   BODIES_NOT_SEARCHED,
-  type Delivery,
+  type DeliveryStatus,
   type MessageLife,
   SEARCH_LIMITS,
 } from '../../core/primitives/message-life.ts';
@@ -98,7 +98,8 @@ const BRUSHES = openTable(
 
 const TRANSACTION_WORDS = openTable({ open: 'open transaction', rolledBack: 'rolled back' }, String);
 
-const stateText = (paint: Paint, { state }: Delivery): string => paint[BRUSHES[state]](DELIVERY_WORDS[state]);
+const stateText = (paint: Paint, { state }: DeliveryStatus): string =>
+  paint[BRUSHES[state]](DELIVERY_WORDS[state]);
 const at = (wallMs: number | null): string => (wallMs === null ? '' : `${timeText(wallMs)} `);
 
 function lifeText(paint: Paint, life: MessageLife): string {

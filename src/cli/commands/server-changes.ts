@@ -18,14 +18,21 @@ import { readReplica } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
 import { extend, type Invocation, type Subcommand } from '../register.ts';
 import { facts, lineList, type Paint, section } from '../terminal.ts';
-import { changeLines, findingLines, POLL_MS, serverTable, survivalTable, type Waiting } from './group-add.ts';
+import {
+  changeLines,
+  findingLines,
+  POLL_MS,
+  serverTable,
+  survivalTable,
+  type WaitOptions,
+} from './group-add.ts';
 
 /** A progress line in which only numbers have changed is printed at most once per this interval. */
 const REPEAT_MS = 2_000;
 /** A new server may have to copy many gigabytes. */
 export const CHANGE_WAIT_MS = 3_600_000;
 
-type Options = Waiting &
+type Options = WaitOptions &
   LoginOptions & { readonly plan?: true; readonly alignSettings?: true; readonly forget?: true };
 
 /** A requested change of one server: `order` is the kind of change, and `id` is the server. */

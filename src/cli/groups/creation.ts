@@ -10,7 +10,14 @@ import { done, failed, failureText, type Outcome } from '../outcome.ts';
 import type { Invocation } from '../register.ts';
 import type { Claims } from './claims.ts';
 import type { DeclaredGroup } from './file.ts';
-import { fieldText, findingText, type GroupPlan, onlyProblems, type Step, warningLines } from './plan.ts';
+import {
+  fieldText,
+  findingText,
+  type GroupFilePlan,
+  type GroupPlanStep,
+  onlyProblems,
+  warningLines,
+} from './plan.ts';
 import type { RedisSettings } from './redis-settings.ts';
 import { settingStep, valueText } from './setting-steps.ts';
 
@@ -58,7 +65,7 @@ export async function planCreation(
   invocation: Invocation,
   wanted: DeclaredGroup,
   claims: Claims,
-): Promise<GroupPlan> {
+): Promise<GroupFilePlan> {
   const { name, kind, servers, fields, redis, access } = wanted;
   const head = { group: name, action: 'create', keptServers: [] } as const;
   const body = { name, kind, ...fields, replicas: servers, ...accessField(await readAccess(access)) };
@@ -69,7 +76,7 @@ export async function planCreation(
   if (!answer.ok) return { ...head, ...onlyProblems(failureText(answer.failure)) };
   const plan = must(answer.value.kind === 'plan' ? answer.value.plan : null, 'a plan was asked for');
   const fieldLines = Object.entries(fields).map(([field, value]) => `${field}: ${fieldText(value)}`);
-  const steps: Step[] = [
+  const steps: GroupPlanStep[] = [
     {
       lines: [...fieldLines, ...serverLines(plan), ...warningLines(plan)],
       run: () => declare(invocation, body),

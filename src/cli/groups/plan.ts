@@ -5,16 +5,19 @@ import { isRefusedWith } from '../ask.ts';
 import { failureText, type Outcome } from '../outcome.ts';
 import type { Invocation } from '../register.ts';
 
-export type Step = {
+export type GroupPlanStep = {
   /** The lines that the plan prints for this step: its changes and its warnings. */
   readonly lines: readonly string[];
   /** Makes the change, and waits until it is complete. A failed request throws, as described in `ask.ts`. */
   run(): Promise<Outcome>;
 };
 
-export type Steps = { readonly steps: readonly Step[]; readonly problems: readonly string[] };
+export type GroupPlanSteps = {
+  readonly steps: readonly GroupPlanStep[];
+  readonly problems: readonly string[];
+};
 
-export type GroupPlan = Steps & {
+export type GroupFilePlan = GroupPlanSteps & {
   readonly group: string;
   readonly action: 'create' | 'update' | 'release';
   /** Warnings about the effects that clients will see once all steps are done. */
@@ -26,11 +29,11 @@ export type GroupPlan = Steps & {
   readonly keptServers: readonly { readonly id: string; readonly place: string }[];
 };
 
-export const NO_STEPS: Steps = { steps: [], problems: [] };
+export const NO_STEPS: GroupPlanSteps = { steps: [], problems: [] };
 
-export const onlyProblems = (...problems: readonly string[]): Steps => ({ steps: [], problems });
+export const onlyProblems = (...problems: readonly string[]): GroupPlanSteps => ({ steps: [], problems });
 
-export const inSequence = (...parts: readonly Steps[]): Steps => ({
+export const inSequence = (...parts: readonly GroupPlanSteps[]): GroupPlanSteps => ({
   steps: parts.flatMap(({ steps }) => steps),
   problems: [...new Set(parts.flatMap(({ problems }) => problems))],
 });

@@ -7,7 +7,7 @@ import { addServer, CHANGE_WAIT_MS, orderServer } from '../commands/server-chang
 import { failureText } from '../outcome.ts';
 import type { Invocation } from '../register.ts';
 import type { Claims } from './claims.ts';
-import { findingText, onlyProblems, type Step, type Steps, warningLines } from './plan.ts';
+import { findingText, type GroupPlanStep, type GroupPlanSteps, onlyProblems, warningLines } from './plan.ts';
 
 const WAITING = { wait: true, maxWait: CHANGE_WAIT_MS } as const;
 
@@ -45,7 +45,7 @@ export async function planAddition(
   group: string,
   declared: ReplicaDeclaration,
   claims: Claims,
-): Promise<Steps & { readonly added?: ReplicaDeclaration & { readonly id: string } }> {
+): Promise<GroupPlanSteps & { readonly added?: ReplicaDeclaration & { readonly id: string } }> {
   const { client, cluster } = invocation;
   const body = { server: declared, alignSettings: true, plan: true };
   const answer = await client.call('replicaAdd', { parameters: { group }, query: { cluster }, body });
@@ -63,7 +63,7 @@ export async function planAddition(
     planned.inspection === null
       ? ''
       : "; it is fenced, gets the master's settings and users, and copies the data";
-  const step: Step = {
+  const step: GroupPlanStep = {
     lines: [`add ${id} at ${placeOf(added)}${preparation}`, ...warningLines({ ...plan, warnings })],
     run: () => addServer(invocation, group, added, null, { ...WAITING, alignSettings: true }),
   };
@@ -74,7 +74,7 @@ export async function planAddition(
   return { added, steps: [step], problems };
 }
 
-export const removalStep = (invocation: Invocation, group: string, server: GroupReplica): Step => ({
+export const removalStep = (invocation: Invocation, group: string, server: GroupReplica): GroupPlanStep => ({
   lines: [`remove ${server.id} at ${placeOf(server)}; it leaves the sync set, and keeps its data`],
   run: () => orderServer(invocation, group, server.id, 'remove', WAITING),
 });

@@ -3,7 +3,7 @@ import type { AlignmentPlanAnswer } from '../../contract/alignment.ts';
 import { alignGroup, askToAlign, FILES_WAIT_MS } from '../commands/group-align.ts';
 import { failureText } from '../outcome.ts';
 import type { Invocation } from '../register.ts';
-import { NO_STEPS, onlyProblems, type Step, type Steps } from './plan.ts';
+import { type GroupPlanStep, type GroupPlanSteps, NO_STEPS, onlyProblems } from './plan.ts';
 import { hasValue, type RedisSettings } from './redis-settings.ts';
 
 export const valueText = (value: string): string => (/^\S+$/.test(value) ? value : `"${value}"`);
@@ -13,7 +13,7 @@ export const settingStep = (
   group: string,
   wanted: RedisSettings,
   lines: readonly string[],
-): Step => ({
+): GroupPlanStep => ({
   lines,
   run: () =>
     alignGroup(invocation, {
@@ -61,7 +61,7 @@ export async function planSettings(
   group: string,
   wanted: RedisSettings,
   hasNewServers: boolean,
-): Promise<Steps> {
+): Promise<GroupPlanSteps> {
   if (Object.keys(wanted).length === 0) return NO_STEPS;
   const servers = await readSettings(invocation, group, wanted);
   if (typeof servers === 'string') return onlyProblems(servers);

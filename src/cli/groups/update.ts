@@ -16,11 +16,11 @@ import {
   type Changes,
   checkChanges,
   fieldText,
-  type GroupPlan,
+  type GroupFilePlan,
+  type GroupPlanSteps,
   inSequence,
   NO_STEPS,
   onlyProblems,
-  type Steps,
 } from './plan.ts';
 import { isLeaving, isSameServer, mismatchesOf, placeOf, planAddition, removalStep } from './server-steps.ts';
 import { planSettings } from './setting-steps.ts';
@@ -34,7 +34,7 @@ function planFields(
   invocation: Invocation,
   { fields }: DeclaredGroup,
   held: GroupDetail,
-): Steps & Pick<Changes, 'change'> {
+): GroupPlanSteps & Pick<Changes, 'change'> {
   const changed = Object.entries(fields).filter(
     ([name, value]) => !isDeepStrictEqual(Reflect.get(held, name), value),
   );
@@ -67,7 +67,7 @@ export async function planUpdate(
   wanted: DeclaredGroup,
   claims: Claims,
   removedIds: readonly string[],
-): Promise<GroupPlan & { readonly removedIds: readonly string[] }> {
+): Promise<GroupFilePlan & { readonly removedIds: readonly string[] }> {
   const { name, servers } = wanted;
   const held = orFail(await invocation.client.call('groupGet', targetOf(invocation, name)));
   const unlisted = held.replicas.filter((one) => !servers.some((server) => isSameServer(one, server)));
@@ -107,7 +107,7 @@ export async function planUpdate(
   return { ...head, ...inSequence(all, onlyProblems(...problems)), warnings };
 }
 
-export async function planRelease(invocation: Invocation, group: string): Promise<GroupPlan> {
+export async function planRelease(invocation: Invocation, group: string): Promise<GroupFilePlan> {
   const target = targetOf(invocation, group);
   const head = { group, action: 'release', keptServers: [] } as const;
   const { problems } = await checkChanges(invocation, group, { release: true });

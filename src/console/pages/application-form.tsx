@@ -5,7 +5,7 @@ import { applicationText } from '../../contract/application-text.ts';
 import type { PulseFrame } from '../../contract/pulse.ts';
 import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
 import { type Draft, declarationOf, draftOf } from '../draft.ts';
-import { byName, type GroupName } from '../groups.ts';
+import { byName, type QualifiedGroupName } from '../groups.ts';
 import { queryValue } from '../navigation.ts';
 import { ActionButton } from '../parts/action.tsx';
 import { Apply, type Declared, Download, Plan, usePlan } from '../parts/apply.tsx';
@@ -109,7 +109,7 @@ export function ApplicationFile({
   name: { cluster, name },
   frame,
 }: {
-  readonly name: GroupName;
+  readonly name: QualifiedGroupName;
   readonly frame: PulseFrame;
 }) {
   const answer = useAnswer(

@@ -2,7 +2,7 @@
 import type { AnswerOf } from '../../contract/endpoints.ts';
 import { linkTo, topicLinkOf } from '../../reports/places.ts';
 import { queuesText } from '../draft.ts';
-import type { GroupName } from '../groups.ts';
+import type { QualifiedGroupName } from '../groups.ts';
 import { LIVE, PAGE_LIMITS } from '../limits.ts';
 import { ActionButton } from '../parts/action.tsx';
 import { Ago, Callout, Card, Empty, Loaded, PageHead } from '../parts/basics.tsx';
@@ -106,7 +106,7 @@ function OwnTopics({ application: { cluster, name, declaration } }: Props) {
   );
 }
 
-export function Application({ name: { cluster, name } }: { readonly name: GroupName }) {
+export function Application({ name: { cluster, name } }: { readonly name: QualifiedGroupName }) {
   const answer = useAnswer('applicationGet', { parameters: { application: name }, query: { cluster } }, LIVE);
   const { value } = answer;
   const about = value && (

@@ -2,7 +2,7 @@
 import type { FlowDetailAnswer } from '../../contract/flows.ts';
 import type { PulseFrame } from '../../contract/pulse.ts';
 import { CAUSES, failedShareText } from '../../core/primitives/backlog-causes.ts';
-import { deadLettersLink, type FlowName, topicLinkOf } from '../../reports/places.ts';
+import { deadLettersLink, type LinkedFlow, topicLinkOf } from '../../reports/places.ts';
 import { CAUSE_TONES } from '../flows.ts';
 import { idcNamesOf } from '../groups.ts';
 import { LIVE } from '../limits.ts';
@@ -107,7 +107,7 @@ function Breakdown({ flow }: { readonly flow: FlowDetailAnswer }) {
   );
 }
 
-export function Flow({ name, frame }: { readonly name: FlowName; readonly frame: PulseFrame }) {
+export function Flow({ name, frame }: { readonly name: LinkedFlow; readonly frame: PulseFrame }) {
   const answer = useAnswer('flowGet', { query: name }, LIVE);
   const known = answer.value;
   const about = known && (

@@ -7,7 +7,7 @@ import type { AnswerOf } from '../../contract/endpoints.ts';
 import type { FlowDetailAnswer } from '../../contract/flows.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
-import { deadLettersLink, type FlowName, flowLink } from '../../reports/places.ts';
+import { deadLettersLink, flowLink, type LinkedFlow } from '../../reports/places.ts';
 import { PAGE_LIMITS } from '../limits.ts';
 import { changeQuery, openDialog, queryValue } from '../navigation.ts';
 import { Action, ActionButton, ownedBy } from '../parts/action.tsx';
@@ -169,7 +169,7 @@ function Letters({ flow }: Props) {
   return <Loaded answer={answer}>{(value) => <List flow={flow} answer={value} />}</Loaded>;
 }
 
-export function DeadLetters({ name }: { readonly name: FlowName }) {
+export function DeadLetters({ name }: { readonly name: LinkedFlow }) {
   const answer = useAnswer('flowGet', { query: name }, { everySeconds: 60 });
   return (
     <>

@@ -14,10 +14,10 @@ import { KIND_NAMES } from '../../reports/content.ts';
 import { brokerFactText } from '../../reports/details.ts';
 import { linkTo, whatIfLink } from '../../reports/places.ts';
 import {
-  type GroupName,
   groupKeyOf,
   idcNamesOf,
   masterOf,
+  type QualifiedGroupName,
   riskOf,
   serverNote,
   shapeOf,
@@ -314,7 +314,7 @@ function Known({ group, frame }: OfGroup & { readonly frame: PulseFrame }) {
   );
 }
 
-export function Group({ name, frame }: { readonly name: GroupName; readonly frame: PulseFrame }) {
+export function Group({ name, frame }: { readonly name: QualifiedGroupName; readonly frame: PulseFrame }) {
   const key = groupKeyOf(name);
   // The event stream refuses names that contain a slash or a comma. No group has such a name, so do not subscribe.
   const group = useGroups(/^[^/,]+\/[^/,]+$/.test(key) ? [key] : []).get(key);

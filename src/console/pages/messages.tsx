@@ -1,7 +1,7 @@
 /** One search box for messages, and the life of each that it finds. */
 import { useState } from 'preact/hooks';
 import { commandLine } from '../../core/primitives/command-line.ts';
-import type { Delivery, MessageLife } from '../../core/primitives/message-life.ts';
+import type { DeliveryStatus, MessageLife } from '../../core/primitives/message-life.ts';
 import { openTable } from '../../core/primitives/unknown-values.ts';
 import {
   DELIVERY_WORDS,
@@ -57,7 +57,7 @@ const FATE_TONES: Readonly<Record<MessageLife['fate'], Tone>> = openTable(
   },
   () => 'warning',
 );
-const DELIVERY_TONES: Readonly<Record<Delivery['state'], Tone>> = openTable(
+const DELIVERY_TONES: Readonly<Record<DeliveryStatus['state'], Tone>> = openTable(
   {
     waiting: 'busy',
     held: 'busy',

@@ -5,7 +5,7 @@ import { commandLine, DEFAULT_CLUSTER } from '../../core/primitives/command-line
 import { counted } from '../../core/primitives/figure-text.ts';
 import { allowsWrites } from '../../core/primitives/permissions.ts';
 import { rocketmqTopicLink, topicLink, topicLinkOf } from '../../reports/places.ts';
-import { byName, type GroupName, idcNamesOf } from '../groups.ts';
+import { byName, idcNamesOf, type QualifiedGroupName } from '../groups.ts';
 import { LIVE, PAGE_LIMITS } from '../limits.ts';
 import { changeQuery, queryValue } from '../navigation.ts';
 import {
@@ -147,7 +147,7 @@ export function Topics({ frame }: { readonly frame: PulseFrame }) {
   );
 }
 
-type Hop = GroupName & {
+type Hop = QualifiedGroupName & {
   readonly idc: string | null;
   readonly near: boolean;
   readonly writable: boolean;
@@ -182,7 +182,7 @@ function StreamsRoute({
   topic: { cluster, name },
   idc,
 }: {
-  readonly topic: GroupName;
+  readonly topic: QualifiedGroupName;
   readonly idc: string;
 }) {
   const answer = useAnswer('route', { parameters: { topic: name }, query: { cluster, idc } });
@@ -230,7 +230,7 @@ function RocketmqRoute({ topic, idc }: { readonly topic: string; readonly idc: s
   );
 }
 
-function Stored({ topic: { cluster, name } }: { readonly topic: GroupName }) {
+function Stored({ topic: { cluster, name } }: { readonly topic: QualifiedGroupName }) {
   const answer = useAnswer('backlogList', { query: { cluster, topic: name } }, { everySeconds: 10 });
   return (
     <Card title="What its queues hold">
@@ -259,7 +259,7 @@ function Stored({ topic: { cluster, name } }: { readonly topic: GroupName }) {
   );
 }
 
-export function Topic({ topic, frame }: { readonly topic: GroupName; readonly frame: PulseFrame }) {
+export function Topic({ topic, frame }: { readonly topic: QualifiedGroupName; readonly frame: PulseFrame }) {
   const { cluster, name } = topic;
   return (
     <>

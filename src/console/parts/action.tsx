@@ -5,7 +5,7 @@ import type { ComponentChildren, VNode } from 'preact';
 import { grantText, type Permission, permits, rolesText } from '../../core/access/roles.ts';
 import { mayHaveTakenEffect } from '../../core/primitives/refusal.ts';
 import { closeDialog, openDialog } from '../navigation.ts';
-import type { Failure, Outcome } from '../tier/client.ts';
+import type { CallOutcome, RequestFailure } from '../tier/client.ts';
 import { actionsDone, caller, isStale, origin, token } from '../tier/store.ts';
 import { Callout, Command, Dialog } from './basics.tsx';
 import { signIn, TokenField, WRONG_TOKEN } from './sign-in.tsx';
@@ -26,7 +26,7 @@ export const ActionButton = (props: {
   </button>
 );
 
-function Refusal({ failure }: { readonly failure: Failure }) {
+function Refusal({ failure }: { readonly failure: RequestFailure }) {
   const isUnknown = failure.code === 'unanswered' || mayHaveTakenEffect({ code: failure.code });
   if (!isUnknown) return <Callout tone="critical" title={failure.message} />;
   return (
@@ -77,7 +77,7 @@ type ActionProps<Value> = {
   readonly confirm: string;
   readonly command: string;
   /** Sends the action's request, once per click. Null while there is no plan, or the plan cannot be carried out. */
-  readonly run: ((origin: string, token: string | null) => Promise<Outcome<Value>>) | null;
+  readonly run: ((origin: string, token: string | null) => Promise<CallOutcome<Value>>) | null;
   /** Returns the link to open once the action has succeeded, such as the page that shows its progress. */
   readonly next?: (value: Value) => string;
   /** What the answer says was done, where the page itself would not show it. */
@@ -87,7 +87,7 @@ type ActionProps<Value> = {
 
 export function Action<Value>(props: ActionProps<Value>) {
   const typed = useSignal('');
-  const failure = useSignal<Failure | null>(null);
+  const failure = useSignal<RequestFailure | null>(null);
   const isSending = useSignal(false);
   const denied = denial(props.application, props.permission);
   const run = denied === null ? props.run : null;

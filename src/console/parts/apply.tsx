@@ -13,7 +13,7 @@ import { commandLine } from '../../core/primitives/command-line.ts';
 import { openTable } from '../../core/primitives/unknown-values.ts';
 import { applicationLink, linkTo } from '../../reports/places.ts';
 import { request } from '../tier/client.ts';
-import { type Answer, useAnswer, useSettled } from '../tier/hooks.ts';
+import { type PolledAnswer, useAnswer, useSettled } from '../tier/hooks.ts';
 import { capitalized, spaced } from '../words.ts';
 import { Action } from './action.tsx';
 import { Callout, Loaded, State, TextField } from './basics.tsx';
@@ -113,12 +113,12 @@ export const Consents = ({ consents }: Pick<NonNullable<PlanAnswer['request']>, 
  * Fetches the plan. It passes a placeholder as the reason in `request`, so that the node lists any missing
  * consents instead of refusing the plan.
  */
-export const usePlan = ({ cluster, application }: Declared): Answer<PlanAnswer> =>
+export const usePlan = ({ cluster, application }: Declared): PolledAnswer<PlanAnswer> =>
   useAnswer('applicationPlan', useSettled({ query: { cluster }, body: { application, request: 'plan' } }), {
     everySeconds: 10,
   });
 
-export const Plan = ({ answer }: { readonly answer: Answer<PlanAnswer> }) => (
+export const Plan = ({ answer }: { readonly answer: PolledAnswer<PlanAnswer> }) => (
   <Loaded answer={answer}>
     {({ changes, request: waits, approvedGrants = [], warnings = [] }) => (
       <>

@@ -6,10 +6,10 @@ import type { ComponentChildren } from 'preact';
 import { useEffect, useId, useMemo, useRef } from 'preact/hooks';
 import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
 import { groupLink } from '../../reports/places.ts';
-import type { GroupName } from '../groups.ts';
+import type { QualifiedGroupName } from '../groups.ts';
 import { closeDialog } from '../navigation.ts';
 import { zone } from '../preferences.ts';
-import type { Answer } from '../tier/hooks.ts';
+import type { PolledAnswer } from '../tier/hooks.ts';
 import { nowWallMs } from '../tier/store.ts';
 import { agoText, type Tone, timeText } from '../words.ts';
 
@@ -78,7 +78,7 @@ export function Card(props: Parent & { readonly title: string; readonly aside?: 
 
 export const Empty = ({ children }: Parent) => <p class="empty">{children}</p>;
 
-export type Row = { readonly key: string; readonly cells: readonly ComponentChildren[] };
+export type TableRow = { readonly key: string; readonly cells: readonly ComponentChildren[] };
 
 /**
  * On a phone each row becomes a block, and each cell shows its heading. A heading that ends in `>` marks a
@@ -89,7 +89,7 @@ export function Table({
   rows,
 }: {
   readonly headings: readonly string[];
-  readonly rows: readonly Row[];
+  readonly rows: readonly TableRow[];
 }) {
   const columns = headings.map((text) => ({
     name: text.replace(/>$/, ''),
@@ -171,7 +171,11 @@ export const Ago = ({ wallMs }: { readonly wallMs: number }) => (
   </time>
 );
 
-export const GroupLink = ({ cluster, name, isRow = false }: GroupName & { readonly isRow?: boolean }) => (
+export const GroupLink = ({
+  cluster,
+  name,
+  isRow = false,
+}: QualifiedGroupName & { readonly isRow?: boolean }) => (
   <a class="name" href={groupLink({ cluster, name })} data-row={isRow || undefined}>
     {cluster !== DEFAULT_CLUSTER && <span class="muted">{cluster}/</span>}
     {name}
@@ -180,7 +184,7 @@ export const GroupLink = ({ cluster, name, isRow = false }: GroupName & { readon
 
 /** Renders `children` with a request's answer. Without an answer, it shows a loading text or the failure. */
 export function Loaded<Value>(props: {
-  readonly answer: Answer<Value>;
+  readonly answer: PolledAnswer<Value>;
   readonly children: (value: Value) => ComponentChildren;
 }) {
   const { value, failure } = props.answer;

@@ -14,7 +14,7 @@ import {
   offsetTable,
   producerTable,
 } from '../../reports/details.ts';
-import type { FlowName } from '../../reports/places.ts';
+import type { LinkedFlow } from '../../reports/places.ts';
 import { PAGE_LIMITS } from '../limits.ts';
 import { changeQuery, queryValue } from '../navigation.ts';
 import { useAnswer } from '../tier/hooks.ts';
@@ -106,7 +106,7 @@ export function TopicDetailCards({
   );
 }
 
-export function ConsumerDetailCards({ name }: { readonly name: FlowName }) {
+export function ConsumerDetailCards({ name }: { readonly name: LinkedFlow }) {
   const { topic, consumerGroup, cluster } = name;
   const answer = useAnswer(
     'flowGet',

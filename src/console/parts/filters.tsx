@@ -5,7 +5,7 @@ import { byName } from '../groups.ts';
 import { PAGE_LIMITS } from '../limits.ts';
 import { changeQuery, queryValue } from '../navigation.ts';
 import { useAnswer } from '../tier/hooks.ts';
-import { Pager, type Row, Select, Table } from './basics.tsx';
+import { Pager, Select, Table, type TableRow } from './basics.tsx';
 
 const LABELS = [
   ['cluster', 'Cluster'],
@@ -69,7 +69,7 @@ export function pageOf<Item>(items: readonly Item[], name: string, size: number)
 export function PagedTable<Item>(props: {
   readonly headings: readonly string[];
   readonly items: readonly Item[];
-  readonly row: (item: Item) => Row;
+  readonly row: (item: Item) => TableRow;
   readonly parameter?: string;
 }) {
   const { shown, pager } = pageOf(props.items, props.parameter ?? 'offset', PAGE_LIMITS.listRows);

@@ -4,7 +4,7 @@ import { fileKeyOf, unitOf } from '../../contract/application-text.ts';
 import type { BreakerDeclaration, FlowRuleDeclaration } from '../../contract/service-declaration.ts';
 import { FLOW_BEHAVIOURS } from '../../core/primitives/applications.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
-import type { GroupName } from '../groups.ts';
+import type { QualifiedGroupName } from '../groups.ts';
 import { request } from '../tier/client.ts';
 import { capitalized, spaced } from '../words.ts';
 import { Action } from './action.tsx';
@@ -42,7 +42,7 @@ export const ruleText = (rule: Rule): string =>
     .join(', ');
 
 export function ChangeRule(props: {
-  readonly of: GroupName;
+  readonly of: QualifiedGroupName;
   readonly kind: keyof typeof KINDS;
   readonly resource: string;
   readonly rule: Rule | undefined;

@@ -4,7 +4,7 @@ import { grantText, ROLE_MEANINGS } from '../../core/access/roles.ts';
 import { openTable } from '../../core/primitives/unknown-values.ts';
 import { closeDialog, openDialog } from '../navigation.ts';
 import { zone } from '../preferences.ts';
-import { type Failure, request } from '../tier/client.ts';
+import { type RequestFailure, request } from '../tier/client.ts';
 import { caller, lockedOut, origin, token } from '../tier/store.ts';
 import { timeText } from '../words.ts';
 import { Callout, Card, Dialog, PageHead } from './basics.tsx';
@@ -12,13 +12,13 @@ import { Callout, Card, Dialog, PageHead } from './basics.tsx';
 /** Characters that are valid in an HTTP header. Others make `fetch` throw, which would look like a dead node. */
 const TOKEN_PATTERN = /^[\x21-\x7e]+$/;
 
-export const WRONG_TOKEN: Failure = {
+export const WRONG_TOKEN: RequestFailure = {
   code: 'unauthorized',
   message: 'This tier does not know that token, or it has expired or was revoked. Nothing was changed.',
 };
 
 /** Asks the node whose token this is, and keeps it if it is valid. Null signs out, and finds the token of a login proxy. */
-export async function signIn(presented: string | null): Promise<Failure | null> {
+export async function signIn(presented: string | null): Promise<RequestFailure | null> {
   if (presented !== null && !TOKEN_PATTERN.test(presented)) return WRONG_TOKEN;
   if (presented === null) [token.value, caller.value] = [null, null];
   const answer = await request(origin.peek(), 'caller', {}, presented);
@@ -43,7 +43,7 @@ export const TokenField = (props: { readonly value: string; readonly onInput: (v
 
 function SignInForm() {
   const typed = useSignal('');
-  const failure = useSignal<Failure | null>(null);
+  const failure = useSignal<RequestFailure | null>(null);
   const submit = async (event: Event): Promise<void> => {
     event.preventDefault();
     failure.value = await signIn(typed.value.trim());

@@ -5,7 +5,7 @@ import type { AlertAnswer } from '../../contract/alerts.ts';
 import type { SilenceAnswer } from '../../contract/notifications.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { durationWord } from '../commands.ts';
-import type { GroupName } from '../groups.ts';
+import type { QualifiedGroupName } from '../groups.ts';
 import { LIVE } from '../limits.ts';
 import { request } from '../tier/client.ts';
 import { useAnswer } from '../tier/hooks.ts';
@@ -32,7 +32,7 @@ export function AddSilence({
   of: { cluster, name },
   alert,
 }: {
-  readonly of: GroupName;
+  readonly of: QualifiedGroupName;
   readonly alert?: AlertAnswer;
 }) {
   const { topic, consumerGroup } = alert?.subject ?? {};
@@ -94,7 +94,7 @@ const EndSilence = ({ silence }: { readonly silence: SilenceAnswer }) => (
   </Action>
 );
 
-export function Silences({ of }: { readonly of: GroupName }) {
+export function Silences({ of }: { readonly of: QualifiedGroupName }) {
   const answer = useAnswer('silenceList', { query: { cluster: of.cluster, application: of.name } }, LIVE);
   const row = (silence: SilenceAnswer) => ({
     key: silence.id,

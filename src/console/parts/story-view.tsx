@@ -13,7 +13,7 @@ import { idcNamesOf, type Shape, sitesOf } from '../groups.ts';
 import { spotsOf } from '../lane.ts';
 import { PAGE_LIMITS } from '../limits.ts';
 import { prefersStillness } from '../preferences.ts';
-import { type Candidate, choiceText, type Story, type Verdict } from '../story.ts';
+import { type Candidate, choiceText, type SiteVerdict, type Story } from '../story.ts';
 import { errorText, offsetText, spanText, type Tone } from '../words.ts';
 import { Callout, Command, percent, State, Time } from './basics.tsx';
 import { IdcHeadings, Mark } from './group-table.tsx';
@@ -24,7 +24,7 @@ const STEPS_SHARE = 0.85;
 const QUICK_MS = 1_500;
 const AFTERWARDS_SHOWN = 2;
 
-const VERDICTS: Record<Verdict['verdict'], readonly [Tone, string]> = openTable(
+const VERDICTS: Record<SiteVerdict['verdict'], readonly [Tone, string]> = openTable(
   {
     dead: ['critical', 'dead'],
     alive: ['ok', 'alive'],

@@ -17,28 +17,31 @@ import { requestLineOf } from '../../sdk/request-lines.ts';
 import { PAGE_LIMITS } from '../limits.ts';
 import { token as signedIn } from './store.ts';
 
-export type Call<Name extends EndpointName> = {
+export type EndpointCall<Name extends EndpointName> = {
   readonly parameters?: ParametersOf<Name>;
   readonly query?: QueryInputOf<Name>;
   readonly body?: BodyInputOf<Name>;
 };
 
 /** `unanswered` means that no response arrived, so an action may or may not have been carried out. */
-export type Failure = {
+export type RequestFailure = {
   readonly code: ErrorAnswer['error']['code'] | 'unanswered';
   readonly message: string;
 };
 
-export type Outcome<Value> =
+export type CallOutcome<Value> =
   | { readonly ok: true; readonly value: Value }
-  | { readonly ok: false; readonly failure: Failure };
+  | { readonly ok: false; readonly failure: RequestFailure };
 
 /** Control characters and bidirectional marks become escapes here, so that no text can reorder the words around it. */
 export const parseAnswer = <Value>(text: string): Value =>
   JSON.parse(text, (_key, value: unknown) => (typeof value === 'string' ? visibleLines(value) : value));
 
-export const urlOf = <Name extends EndpointName>(origin: string, name: Name, call: Call<Name> = {}): string =>
-  origin + requestLineOf(name, call).path;
+export const urlOf = <Name extends EndpointName>(
+  origin: string,
+  name: Name,
+  call: EndpointCall<Name> = {},
+): string => origin + requestLineOf(name, call).path;
 
 /** The header with the user's token. */
 export const authorizationOf = (token = signedIn.peek()): Record<string, string> =>
@@ -48,9 +51,9 @@ export const authorizationOf = (token = signedIn.peek()): Record<string, string>
 export async function request<Name extends EndpointName>(
   origin: string,
   name: Name,
-  call: Call<Name> = {},
+  call: EndpointCall<Name> = {},
   token?: string | null,
-): Promise<Outcome<AnswerOf<Name>>> {
+): Promise<CallOutcome<AnswerOf<Name>>> {
   try {
     const { method, path } = requestLineOf(name, call);
     const response = await fetch(origin + path, {
@@ -76,7 +79,7 @@ export async function request<Name extends EndpointName>(
 }
 
 /** All declared topics, read page by page. */
-export const requestTopics = (origin: string): Promise<Outcome<AnswerOf<'topicList'>>> =>
+export const requestTopics = (origin: string): Promise<CallOutcome<AnswerOf<'topicList'>>> =>
   readPages(
     'topics',
     (query) => request(origin, 'topicList', { query }),

@@ -6,12 +6,18 @@ import type { PulseGroup } from '../../contract/pulse.ts';
 import { isChange } from '../../sdk/request-lines.ts';
 import { groupKeyOf } from '../groups.ts';
 import { PAGE_LIMITS } from '../limits.ts';
-import { type Call, type Failure, type Outcome, request, requestTopics } from './client.ts';
+import {
+  type CallOutcome,
+  type EndpointCall,
+  type RequestFailure,
+  request,
+  requestTopics,
+} from './client.ts';
 import { actionsDone, frame, origin, token } from './store.ts';
 import { otherOrigins, stream } from './stream.ts';
 
 /** If the node does not answer, `value` keeps the last result, and the view greys it out. */
-export type Answer<Value> = { readonly value: Value | null; readonly failure: Failure | null };
+export type PolledAnswer<Value> = { readonly value: Value | null; readonly failure: RequestFailure | null };
 
 type Refresh = {
   /** The refresh interval. Without it, the request is repeated whenever the replicated state changes. */
@@ -20,17 +26,17 @@ type Refresh = {
   readonly keepsLast?: boolean;
 };
 
-const isUnanswered = (answer: Outcome<unknown>): boolean =>
+const isUnanswered = (answer: CallOutcome<unknown>): boolean =>
   !answer.ok && answer.failure.code === 'unanswered';
-const isFromWitness = (answer: Outcome<unknown>): boolean =>
+const isFromWitness = (answer: CallOutcome<unknown>): boolean =>
   !answer.ok && answer.failure.code === 'witnessNode';
 
 /** Asks this page's node, and the others if that one is the witness, which handles no messages. */
 export async function requestAtIdc<Name extends EndpointName>(
   name: Name,
-  call: Call<Name>,
+  call: EndpointCall<Name>,
   presented?: string | null,
-): Promise<Outcome<AnswerOf<Name>>> {
+): Promise<CallOutcome<AnswerOf<Name>>> {
   let answer = await request(origin.peek(), name, call, presented);
   if (!isFromWitness(answer)) return answer;
   for (const other of otherOrigins()) {
@@ -62,22 +68,22 @@ const PENDING = { value: null, failure: null } as const;
  */
 export const useAnswer = <Name extends EndpointName>(
   name: Name,
-  call: Call<Name> | null,
+  call: EndpointCall<Name> | null,
   refresh: Refresh = {},
-): Answer<AnswerOf<Name>> =>
+): PolledAnswer<AnswerOf<Name>> =>
   useOutcome(JSON.stringify([name, call]), call && (() => requestAtIdc(name, call)), refresh);
 
 /** Like {@link useAnswer}, for all pages of the list of topics. */
-export const useDeclaredTopics = (refresh: Refresh): Answer<AnswerOf<'topicList'>> =>
+export const useDeclaredTopics = (refresh: Refresh): PolledAnswer<AnswerOf<'topicList'>> =>
   useOutcome('topicList', requestTopics, refresh);
 
 /** `question` identifies what `ask` asks for. */
 function useOutcome<Value>(
   question: string,
-  ask: ((origin: string) => Promise<Outcome<Value>>) | null,
+  ask: ((origin: string) => Promise<CallOutcome<Value>>) | null,
   { everySeconds, keepsLast = false }: Refresh,
-): Answer<Value> {
-  const held = useSignal<Answer<Value> & { readonly question: string }>({ ...PENDING, question });
+): PolledAnswer<Value> {
+  const held = useSignal<PolledAnswer<Value> & { readonly question: string }>({ ...PENDING, question });
   useEffect(() => {
     if (ask === null) return undefined;
     let state: 'idle' | 'asking' | 'ended' = 'idle';

@@ -3,7 +3,7 @@ import { useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import type { AnswerOf, BodyInputOf } from '../../contract/endpoints.ts';
 import { PAGE_LIMITS } from '../limits.ts';
-import type { Failure } from './client.ts';
+import type { RequestFailure } from './client.ts';
 import { requestAtIdc } from './hooks.ts';
 import { token } from './store.ts';
 
@@ -12,7 +12,7 @@ type Page = AnswerOf<'messageSearch'>;
 export type SearchState = Pick<Page, 'messages' | 'notes' | 'progress'> & {
   readonly phase: 'running' | 'stopped' | 'done';
   readonly isPartial: boolean;
-  readonly failure: Failure | null;
+  readonly failure: RequestFailure | null;
 };
 
 const BEGUN: SearchState = {

@@ -7,11 +7,11 @@ import { refusalOfPlan } from '../failover/redis/declare.ts';
 import type { GroupPlan } from '../leader/requests.ts';
 import { accepted, type Result } from '../primitives/refusal.ts';
 import {
+  type AdoptionContext,
   type AdoptionOrder,
   type AdoptionPorts,
   type AdoptionReply,
   ask,
-  type Course,
   committed,
   forbiddenBy,
   forbids,
@@ -19,7 +19,7 @@ import {
   unexpected,
 } from './course.ts';
 import type { SentinelPort } from './sentinel-port.ts';
-import { type Finding, type Survey, surveyMaster } from './survey.ts';
+import { type AdoptionFinding, type SentinelSurvey, surveyMaster } from './survey.ts';
 import { courseOf, lookAgain, takeOver } from './take-over.ts';
 import { nameFor } from './terms.ts';
 
@@ -30,14 +30,14 @@ import { nameFor } from './terms.ts';
  */
 async function unknownServerFindings(
   port: SentinelPort,
-  { seen, unheard }: Survey,
+  { seen, unheard }: SentinelSurvey,
   servers: readonly { readonly address: string }[],
-): Promise<readonly Finding[]> {
+): Promise<readonly AdoptionFinding[]> {
   const known = [...seen.map(({ sentinel }) => sentinel.id), ...unheard.map(({ id }) => id)];
   const looks = await Promise.all(
     servers.map(async ({ address }) => ({ address, watchers: await port.watchersOf(address) })),
   );
-  return looks.flatMap(({ address, watchers }): readonly Finding[] => {
+  return looks.flatMap(({ address, watchers }): readonly AdoptionFinding[] => {
     if (!watchers.ok) {
       const message = `Whether other Sentinels watch ${address} is not known: ${watchers.refusal.message}`;
       return [{ code: 'watchersUnknown', message, forbids: 'nothing' }];
@@ -84,7 +84,7 @@ export async function adopt(order: AdoptionOrder, ports: AdoptionPorts): Promise
 }
 
 /** The ordinary preflight, except that Sentinels may still watch the servers. */
-async function preflight(course: Course, proveWritable: boolean): Promise<Result<GroupPlan>> {
+async function preflight(course: AdoptionContext, proveWritable: boolean): Promise<Result<GroupPlan>> {
   const reply = await ask(course, { planOnly: true, proveWritable });
   if (!reply.ok) return reply;
   if (reply.value.kind !== 'plan') return unexpected(reply.value.kind);

@@ -14,7 +14,14 @@ import type { GroupAccess } from '../state/groups/access-state.ts';
 import { type GroupSettings, settingsOf } from '../state/groups/settings.ts';
 import type { BrokerGroup } from '../state/state.ts';
 import type { SentinelPort } from './sentinel-port.ts';
-import { type Finding, type Placed, type Places, placeOf, type Survey, slavesIn } from './survey.ts';
+import {
+  type AdoptionFinding,
+  type Placed,
+  type Places,
+  placeOf,
+  type SentinelSurvey,
+  slavesIn,
+} from './survey.ts';
 
 /** The settings that the operator chooses for an adopted group. The servers are discovered instead. */
 export type AdoptionTerms = Omit<GroupDeclaration, 'kind' | 'replicas' | 'preferredMaster'>;
@@ -115,7 +122,7 @@ export type AdoptionPorts = {
 };
 
 /** The context of one adoption. `watched` is the existing group, if it was watch-only so far. */
-export type Course = {
+export type AdoptionContext = {
   readonly order: AdoptionOrder;
   readonly ports: AdoptionPorts;
   readonly declaration: GroupDeclaration;
@@ -123,15 +130,15 @@ export type Course = {
   readonly adoption: Adoption;
 };
 
-export const serversOf = (survey: Survey): readonly FoundServer[] => {
+export const serversOf = (survey: SentinelSurvey): readonly FoundServer[] => {
   const { address } = must(survey.seen[0], 'a survey begins with the Sentinel that was named');
   return [{ address, priority: 100 }, ...slavesIn(survey).filter((slave) => slave.address !== address)];
 };
 
-export const forbids = ({ forbids: what }: Finding, watchOnly: boolean): boolean =>
+export const forbids = ({ forbids: what }: AdoptionFinding, watchOnly: boolean): boolean =>
   what === 'everything' || (what === 'takeover' && !watchOnly);
 
-export const forbiddenBy = (findings: readonly Finding[]) =>
+export const forbiddenBy = (findings: readonly AdoptionFinding[]) =>
   refused(
     'preflightFailed',
     `${findings.map(({ message }) => message).join(' ')} Nothing was changed; look again with --plan.`,
@@ -148,7 +155,7 @@ const takeoverTerms = ({ owner, labels, fromSentinels, access, ...declaration }:
   };
 
 export const ask = (
-  { order: { by, alignSettings }, ports, declaration, watched }: Course,
+  { order: { by, alignSettings }, ports, declaration, watched }: AdoptionContext,
   how: { readonly planOnly: boolean; readonly proveWritable: boolean },
 ): Promise<ClientReply> =>
   watched === null
@@ -173,14 +180,14 @@ export function unexpected(kind: string): never {
   throw new InvariantError(`an adoption was answered with ${kind}`);
 }
 
-export async function committed(course: Course): Promise<Result<AdoptionReply>> {
+export async function committed(course: AdoptionContext): Promise<Result<AdoptionReply>> {
   const reply = await ask(course, { planOnly: false, proveWritable: false });
   if (!reply.ok) return reply;
   if (reply.value.kind !== 'committed') return unexpected(reply.value.kind);
   return accepted({ kind: 'committed', adoption: course.adoption, index: reply.value.index });
 }
 
-export const pause = ({ ports: { timers } }: Course, delayMs: number): Promise<void> =>
+export const pause = ({ ports: { timers } }: AdoptionContext, delayMs: number): Promise<void> =>
   new Promise((resolve) => {
     timers.after(delayMs, resolve);
   });

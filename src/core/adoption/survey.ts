@@ -22,7 +22,7 @@ import {
 /** A Sentinel that others know to watch the master, and that could not be asked. */
 type UnheardSentinel = { readonly id: string; readonly address: string; readonly why: string };
 
-export type Survey = {
+export type SentinelSurvey = {
   readonly master: string;
   /** The first entry is from the Sentinel that the operator named. */
   readonly seen: readonly MasterSeen[];
@@ -39,7 +39,7 @@ export async function surveyMaster(
   port: SentinelPort,
   sentinel: string,
   master: string,
-): Promise<Result<Survey>> {
+): Promise<Result<SentinelSurvey>> {
   const first = await port.look(sentinel, master);
   if (!first.ok) return first;
   const seen: MasterSeen[] = [first.value];
@@ -76,9 +76,9 @@ export async function surveyMaster(
  */
 export async function withOneAddressEach(
   port: SentinelPort,
-  survey: Survey,
+  survey: SentinelSurvey,
   preferred: readonly string[],
-): Promise<Survey> {
+): Promise<SentinelSurvey> {
   const told = [...survey.seen, ...slavesIn(survey)].map(({ address }) => address);
   const addresses = [...new Set([...preferred, ...told])].slice(0, LIMITS.slavesPerMaster);
   const answers = await Promise.all(
@@ -150,9 +150,9 @@ export const isLoopback = (address: string): boolean => {
 };
 
 /** What an operator has to know of a master before it is taken over from its Sentinels. */
-export type Finding = AdoptionAnswer['findings'][number];
+export type AdoptionFinding = AdoptionAnswer['findings'][number];
 
-const finding = (forbids: Finding['forbids'], code: string, message: string): Finding => ({
+const finding = (forbids: AdoptionFinding['forbids'], code: string, message: string): AdoptionFinding => ({
   code,
   message,
   forbids,
@@ -167,7 +167,7 @@ const flagsAmong = (flags: readonly string[], wanted: readonly string[]): readon
   flags.filter((flag) => wanted.includes(flag));
 
 /** Every slave that any Sentinel knows. If several know a slave, the first one's view is used. */
-export function slavesIn({ seen }: Survey): readonly SlaveSeen[] {
+export function slavesIn({ seen }: SentinelSurvey): readonly SlaveSeen[] {
   const slaves = new Map<string, SlaveSeen>();
   for (const slave of seen.flatMap((one) => one.slaves)) {
     if (!slaves.has(slave.address)) slaves.set(slave.address, slave);
@@ -175,7 +175,7 @@ export function slavesIn({ seen }: Survey): readonly SlaveSeen[] {
   return [...slaves.values()];
 }
 
-export function judgeSurvey(survey: Survey, places: Places): readonly Finding[] {
+export function judgeSurvey(survey: SentinelSurvey, places: Places): readonly AdoptionFinding[] {
   const slaves = slavesIn(survey);
   const [first] = survey.seen;
   const addresses = [
@@ -198,7 +198,7 @@ export function judgeSurvey(survey: Survey, places: Places): readonly Finding[] 
   ];
 }
 
-function disagreement({ master, seen }: Survey): readonly Finding[] {
+function disagreement({ master, seen }: SentinelSurvey): readonly AdoptionFinding[] {
   if (new Set(seen.map(({ address }) => address)).size < 2) return [];
   const words = seen.map(({ sentinel, address }) => `${sentinel.address} says ${address}`).join(', ');
   return [
@@ -213,7 +213,7 @@ function disagreement({ master, seen }: Survey): readonly Finding[] {
 function masterFindings(
   master: string,
   { sentinel, address, flags, slaves }: MasterSeen,
-): readonly Finding[] {
+): readonly AdoptionFinding[] {
   const says = `Sentinel ${sentinel.address} says of ${master}`;
   const moving = flagsAmong(flags, IN_FAILOVER);
   const turning = slaves.filter((slave) => flagsAmong(slave.flags, IN_TURN).length > 0);
@@ -229,9 +229,9 @@ function masterFindings(
   return [finding('takeover', 'masterDown', `${says} at ${address}: ${down.join(', ')}.`)];
 }
 
-function slaveFindings({ master, seen }: Survey, slave: SlaveSeen): readonly Finding[] {
+function slaveFindings({ master, seen }: SentinelSurvey, slave: SlaveSeen): readonly AdoptionFinding[] {
   const { address } = slave;
-  const findings: Finding[] = [];
+  const findings: AdoptionFinding[] = [];
   const words = seen.flatMap((one) => one.slaves.filter((other) => other.address === address));
   const down = flagsAmong([...new Set(words.flatMap(({ flags }) => flags))], [...DOWN, 'o_down']);
   const forget = `SENTINEL RESET ${quoted(master)} on every Sentinel makes them forget it`;
@@ -258,14 +258,14 @@ function slaveFindings({ master, seen }: Survey, slave: SlaveSeen): readonly Fin
   return findings;
 }
 
-function loopbackFindings(address: string, places: Places): readonly Finding[] {
+function loopbackFindings(address: string, places: Places): readonly AdoptionFinding[] {
   if (!isLoopback(address)) return [];
   if (placeOf(places, address)?.placedBy === 'site') return [];
   const message = `${address} is announced, but a loopback address means a different server on every host. Set replica-announce-ip there; if all nodes run on its host, say so with ${optionsText({ site: `${address}=IDC` })}.`;
   return [finding('everything', 'loopback', message)];
 }
 
-function crowd(addresses: readonly string[]): readonly Finding[] {
+function crowd(addresses: readonly string[]): readonly AdoptionFinding[] {
   const most = LIMITS.replicasPerGroup;
   if (addresses.length <= most) return [];
   return [

@@ -14,11 +14,11 @@ import { masterOf } from '../state/queries.ts';
 import type { BrokerGroup } from '../state/state.ts';
 import {
   type Adoption,
+  type AdoptionContext,
   type AdoptionOrder,
   type AdoptionPorts,
   type AdoptionReply,
   ask,
-  type Course,
   committed,
   declarationOf,
   type FoundServer,
@@ -31,11 +31,11 @@ import {
 } from './course.ts';
 import { type MasterSeen, quoted } from './sentinel-port.ts';
 import {
-  type Finding,
+  type AdoptionFinding,
   judgeSurvey,
   type Places,
   placeOf,
-  type Survey,
+  type SentinelSurvey,
   surveyMaster,
   withOneAddressEach,
 } from './survey.ts';
@@ -81,10 +81,13 @@ const addressesOf = (servers: readonly { readonly address: string }[]): string =
     .join();
 
 /** Surveys the Sentinels again, because they may have started a failover during the preflight. */
-export async function lookAgain({ order, ports, adoption }: Course, before: Survey): Promise<Result<null>> {
+export async function lookAgain(
+  { order, ports, adoption }: AdoptionContext,
+  before: SentinelSurvey,
+): Promise<Result<null>> {
   const told = await surveyMaster(ports.sentinels, order.sentinel, order.master);
   if (!told.ok) return told;
-  const idsOf = ({ seen }: Survey): string =>
+  const idsOf = ({ seen }: SentinelSurvey): string =>
     seen
       .map(({ sentinel }) => sentinel.id)
       .sort()
@@ -105,7 +108,7 @@ export async function lookAgain({ order, ports, adoption }: Course, before: Surv
   );
 }
 
-export async function takeOver(course: Course): Promise<Result<AdoptionReply>> {
+export async function takeOver(course: AdoptionContext): Promise<Result<AdoptionReply>> {
   const { ports, order, adoption } = course;
   const told: string[] = [];
   for (const { address } of adoption.sentinels) {
@@ -125,7 +128,7 @@ export async function takeOver(course: Course): Promise<Result<AdoptionReply>> {
  * Waits until no Sentinel is connected to the servers. It fails if a Sentinel unknown to the others stays
  * connected.
  */
-async function untilLetGo(course: Course): Promise<Result<null>> {
+async function untilLetGo(course: AdoptionContext): Promise<Result<null>> {
   let refusal: Refusal | null = null;
   for (let look = 0; look < TRIES; look += 1) {
     const reply = await ask(course, { planOnly: true, proveWritable: false });
@@ -155,7 +158,7 @@ const UNKNOWN = new Set<RefusalCode>(['timedOut', 'notLeader', 'internalError'])
  * Declares the group, retrying across a change of leader, because nothing protects the servers until this
  * succeeds.
  */
-async function declared(course: Course): Promise<Result<AdoptionReply>> {
+async function declared(course: AdoptionContext): Promise<Result<AdoptionReply>> {
   let reply = await committed(course);
   for (let turn = 0; turn < TRIES && !reply.ok; turn += 1) {
     const { code } = reply.refusal;
@@ -173,7 +176,7 @@ async function declared(course: Course): Promise<Result<AdoptionReply>> {
  * Whether the group exists as this adoption declared it. A group declared by another request would have other
  * servers, or be watch-only.
  */
-function isThere({ declaration: { cluster, name }, ports, adoption }: Course): boolean {
+function isThere({ declaration: { cluster, name }, ports, adoption }: AdoptionContext): boolean {
   const group = ports.nodeApi.state().groups.get(groupKey(cluster, name));
   if (group === undefined || group.watchOnly) return false;
   const servers = group.replicas.map(({ endpoints }) => ({ address: endpoints.client }));
@@ -181,7 +184,7 @@ function isThere({ declaration: { cluster, name }, ports, adoption }: Course): b
 }
 
 function stopped(
-  { order, declaration: { cluster, name }, watched, adoption }: Course,
+  { order, declaration: { cluster, name }, watched, adoption }: AdoptionContext,
   told: readonly string[],
   why: Refusal,
   isUnknown: boolean,
@@ -210,9 +213,9 @@ export async function courseOf(
   order: AdoptionOrder,
   ports: AdoptionPorts,
   name: GroupName,
-  told: Survey,
-  unknownPeers: readonly Finding[],
-): Promise<Result<Course>> {
+  told: SentinelSurvey,
+  unknownPeers: readonly AdoptionFinding[],
+): Promise<Result<AdoptionContext>> {
   const { cluster, watchOnly } = order.terms;
   const { groups, featureLevel } = ports.nodeApi.state();
   const existing = groups.get(groupKey(cluster, name));
@@ -252,7 +255,7 @@ export async function courseOf(
   return accepted({ order, ports, declaration, watched, adoption });
 }
 
-const declaredAlready = ({ key, watchOnly }: BrokerGroup): Finding => ({
+const declaredAlready = ({ key, watchOnly }: BrokerGroup): AdoptionFinding => ({
   code: 'declaredAlready',
   message: watchOnly
     ? `${key} is watched already.`
@@ -273,7 +276,7 @@ const declaredPlaces = (
 function otherServers(
   declared: readonly { readonly address: string }[],
   found: readonly FoundServer[],
-): readonly Finding[] {
+): readonly AdoptionFinding[] {
   const known = declared.map(({ address }) => address).sort();
   const seen = found.map(({ address }) => address).sort();
   if (known.join() === seen.join()) return [];
@@ -281,7 +284,7 @@ function otherServers(
   return [{ code: 'otherServers', message, forbids: 'everything' }];
 }
 
-const otherSites = (watched: BrokerGroup, places: Places): readonly Finding[] =>
+const otherSites = (watched: BrokerGroup, places: Places): readonly AdoptionFinding[] =>
   watched.replicas.flatMap(({ site, endpoints: { client } }) => {
     const said = placeOf(places, client);
     if (said?.placedBy !== 'site' || said.site === site) return [];
@@ -294,7 +297,7 @@ const otherSites = (watched: BrokerGroup, places: Places): readonly Finding[] =>
  * have the addresses as each Sentinel spells them, because a Sentinel without `resolve-hostnames` accepts no host name.
  */
 function outlineOf(
-  survey: Survey,
+  survey: SentinelSurvey,
   declaration: GroupDeclaration,
   placed: readonly { readonly placedBy: Adoption['servers'][number]['placedBy'] }[],
 ): Omit<Adoption, 'master' | 'settings' | 'findings'> {

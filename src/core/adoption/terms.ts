@@ -13,7 +13,7 @@ import { BUSY_TIMEOUT_LEVEL, changeOf, type GroupSettings, settingsAfter } from 
 import type { BrokerGroup } from '../state/state.ts';
 import type { AdoptionOrder, AdoptionPorts, AdoptionTerms, SentinelSetting } from './course.ts';
 import { type MasterSeen, SENTINEL_OPTIONS, type SentinelOption } from './sentinel-port.ts';
-import type { Finding, Survey } from './survey.ts';
+import type { AdoptionFinding, SentinelSurvey } from './survey.ts';
 
 /** The longest group name that leaves room for the suffix of a replica id, such as `-1`. */
 const LONGEST_NAME = LIMITS.nameCharacters - `-${LIMITS.replicasPerGroup}`.length;
@@ -129,7 +129,7 @@ const UNREADABLE: readonly SentinelSetting[] = [
 ];
 
 /** The values of one option, each with the Sentinels that have it. An option that is not set has the value ''. */
-function valuesOf({ seen }: Survey, name: string): SentinelSetting['values'] {
+function valuesOf({ seen }: SentinelSurvey, name: string): SentinelSetting['values'] {
   const byValue = new Map<string, string[]>();
   for (const { sentinel, quorum, settings } of seen) {
     const value =
@@ -142,7 +142,7 @@ function valuesOf({ seen }: Survey, name: string): SentinelSetting['values'] {
 type Sources = {
   readonly order: AdoptionOrder;
   readonly name: GroupName;
-  readonly survey: Survey;
+  readonly survey: SentinelSurvey;
   readonly watched: BrokerGroup | null;
   readonly featureLevel: number;
 };
@@ -182,7 +182,7 @@ function carriedDownAfter({ order, survey, watched, featureLevel }: Sources) {
 /**
  * Warns that the Sentinels' scripts will no longer run. Such a script may move a virtual IP that applications write to.
  */
-const scriptFindings = (settings: readonly SentinelSetting[]): Finding[] =>
+const scriptFindings = (settings: readonly SentinelSetting[]): AdoptionFinding[] =>
   settings
     .filter(({ name }) => name.endsWith('-script'))
     .map(({ name, values }) => ({
@@ -192,7 +192,7 @@ const scriptFindings = (settings: readonly SentinelSetting[]): Finding[] =>
     }));
 
 /** Reports the operator's options that cannot be applied. */
-function optionFindings({ order, watched, featureLevel }: Sources, terms: AdoptionTerms): Finding[] {
+function optionFindings({ order, watched, featureLevel }: Sources, terms: AdoptionTerms): AdoptionFinding[] {
   const messages: string[] = [];
   if (terms.watchOnly && order.alignSettings === true)
     messages.push('Watching changes no server. Give --align-settings when you take the group over.');
@@ -213,7 +213,7 @@ function optionFindings({ order, watched, featureLevel }: Sources, terms: Adopti
 export function termsOf(sources: Sources): {
   readonly terms: AdoptionTerms;
   readonly settings: SentinelSetting[];
-  readonly findings: readonly Finding[];
+  readonly findings: readonly AdoptionFinding[];
 } {
   const { order, name, survey, watched, featureLevel } = sources;
   const { cluster, watchOnly, owner, labels } = order.terms;

@@ -7,7 +7,7 @@ import { counted, durationText } from '../primitives/figure-text.ts';
 import { firstNames } from '../primitives/lists.ts';
 import type { Bounds } from '../state/applications/application.ts';
 import { causeText, drainMsOf, isStuck } from '../topics/flows/causes.ts';
-import type { Lag } from '../topics/flows/commit-window.ts';
+import type { ConsumerLag } from '../topics/flows/commit-window.ts';
 import { busiestOf, type Flow, type JoinedTopic } from '../topics/flows/join.ts';
 import { FLOW_LIMITS } from '../topics/flows/limits.ts';
 import { leastOf, mostOf, sumOf } from '../topics/flows/meter.ts';
@@ -41,7 +41,7 @@ const flowCommand = ({ cluster, topic, consumerGroup }: Flow): string =>
 const explained = (flow: Flow): string => `Cause: ${causeText(flow)}. See: ${flowCommand(flow)}`;
 
 /** Judges the backlog as of the consumer group's last commit, so that rare commits do not make an alert flap. */
-const judgedLag = ({ queues }: Flow): Lag => ({
+const judgedLag = ({ queues }: Flow): ConsumerLag => ({
   backlog: sumOf(queues, (one) => (one.atCommit ?? one).backlog) ?? 0,
   oldestAgeMs: mostOf(queues, (one) => (one.atCommit ?? one).oldestAgeMs),
 });

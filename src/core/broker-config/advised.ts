@@ -4,13 +4,13 @@
  */
 
 import { sum } from '../primitives/lists.ts';
-import { dropsSlaves, type Release } from './releases.ts';
+import { dropsSlaves, type ReleaseNumber } from './releases.ts';
 
 const PLUG_IN_CLASS = 'pollux.rocketmq.LosslessPlugIn';
 
 /** Everything that the advice for one broker depends on. */
 export type SetUp = {
-  readonly release: Release;
+  readonly release: ReleaseNumber;
   readonly hasPlugIn: boolean;
   /** The number of the set's brokers in each IDC. */
   readonly brokersByIdc: readonly number[];

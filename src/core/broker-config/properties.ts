@@ -5,7 +5,7 @@
 
 export type Property = { readonly key: string; readonly value: string; readonly line: number };
 
-export type Properties = {
+export type PropertiesFile = {
   /** In the order of the file. Of several entries with one key, the last one counts. */
   readonly entries: readonly Property[];
   /** The lines with a `\u` that no four hexadecimal digits follow. Java refuses such a file. */
@@ -46,7 +46,7 @@ const unescaped = (text: string): string =>
     code.length > 1 ? String.fromCharCode(Number.parseInt(code.slice(1), 16)) : (ESCAPED[code] ?? code),
   );
 
-export function parseProperties(text: string): Properties {
+export function parseProperties(text: string): PropertiesFile {
   const lines = logicalLines(text);
   return {
     entries: lines.map(({ text: entry, line }) => {

@@ -24,9 +24,9 @@ export type BrokerToRead = {
   readonly setUp: SetUp | null;
 };
 
-export type ReadBroker = BrokerToRead & { readonly config: Result<BrokerConfig> };
+export type BrokerWithConfig = BrokerToRead & { readonly config: Result<BrokerConfig> };
 /** The master comes first. */
-export type ReadSet = { readonly name: string; readonly brokers: readonly ReadBroker[] };
+export type ReadSet = { readonly name: string; readonly brokers: readonly BrokerWithConfig[] };
 export type ConfigFinding = { readonly level: Level; readonly text: string };
 
 type Known = BrokerToRead & BrokerConfig;
@@ -164,7 +164,7 @@ export function judgeSets(sets: readonly ReadSet[]): ConfigFinding[] {
 }
 
 /** Why the users at both ends of a move cannot be compared. Null if they can, or if the target has no ACL. */
-function whyUncompared([from, to]: readonly ReadBroker[]): string | null {
+function whyUncompared([from, to]: readonly BrokerWithConfig[]): string | null {
   if (to?.config.ok && to.config.value.acl.kind === 'off') return null;
   for (const config of [to?.config, from?.config]) {
     if (config?.ok === false) return config.refusal.message;

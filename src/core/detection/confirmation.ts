@@ -23,7 +23,7 @@ const CONFIRMATION_KEPT_MS = 2_000;
 /** A placeholder for a server whose site is unknown. It matches no voter's site. */
 const NOWHERE = siteName('');
 
-export type Round<Subject> = {
+export type ConfirmationRound<Subject> = {
   readonly confirmId: number;
   readonly subject: Subject;
   readonly site: SiteName;
@@ -34,7 +34,7 @@ export type Round<Subject> = {
   readonly probeResults: Map<NodeName, { readonly word: ProbeResult; readonly wallMs: number }>;
 };
 
-export type Question<Subject> = {
+export type ConfirmationQuestion<Subject> = {
   readonly term: Term;
   readonly confirmId: number;
   readonly subject: Subject;
@@ -47,7 +47,7 @@ export type ConfirmedDeath = {
   readonly atMs: number;
 };
 
-export type Conclusion =
+export type ConfirmationResult =
   | { readonly verdict: 'dead'; readonly death: ConfirmedDeath }
   | {
       readonly verdict: 'notDead';
@@ -72,8 +72,8 @@ export type ConfirmationPorts<Subject> = {
   readonly node: ConfirmingNode;
   /** The maximum number of open rounds. Further suspicions wait. */
   readonly roundsAtOnce: number;
-  readonly ask: (to: NodeName, question: Question<Subject>) => void;
-  readonly reply: (to: NodeName, question: Question<Subject>, testimony: ProbeResult) => void;
+  readonly ask: (to: NodeName, question: ConfirmationQuestion<Subject>) => void;
+  readonly reply: (to: NodeName, question: ConfirmationQuestion<Subject>, testimony: ProbeResult) => void;
   /** Probes the server, and passes this node's result to `say`. If the probe is dropped, `say` is never called. */
   readonly reportProbe: (
     subject: Subject,
@@ -81,26 +81,31 @@ export type ConfirmationPorts<Subject> = {
     say: (testimony: ProbeResult, now: Instant) => void,
   ) => void;
   /** Called when a probe result arrives, which may decide the round. */
-  readonly onProbeResult: (round: Round<Subject>, now: Instant) => void;
+  readonly onProbeResult: (round: ConfirmationRound<Subject>, now: Instant) => void;
 };
 
 export class Confirmations<Subject> {
   readonly #ports: ConfirmationPorts<Subject>;
   /** The open confirmation rounds by id, the oldest first. */
-  readonly #open = new Map<number, Round<Subject>>();
+  readonly #open = new Map<number, ConfirmationRound<Subject>>();
 
   constructor(ports: ConfirmationPorts<Subject>) {
     this.#ports = ports;
   }
 
   /** Opens a round and asks every voter to probe the server. Returns null if too many rounds are open. */
-  open(subject: Subject, site: SiteName | null, suspicion: string, now: Instant): Round<Subject> | null {
+  open(
+    subject: Subject,
+    site: SiteName | null,
+    suspicion: string,
+    now: Instant,
+  ): ConfirmationRound<Subject> | null {
     this.#dropForgotten(now);
     const { node, ask, reportProbe, roundsAtOnce } = this.#ports;
     if (this.#open.size >= roundsAtOnce) return null;
     const { self, voters } = node.options;
     const confirmId = node.takeId();
-    const round: Round<Subject> = {
+    const round: ConfirmationRound<Subject> = {
       confirmId,
       subject,
       site: site ?? NOWHERE,
@@ -120,7 +125,7 @@ export class Confirmations<Subject> {
   }
 
   /** Answers the leader's request for a confirmation. */
-  asked(from: NodeName, question: Question<Subject>, now: Instant): void {
+  asked(from: NodeName, question: ConfirmationQuestion<Subject>, now: Instant): void {
     const { node, reportProbe, reply } = this.#ports;
     // Ignore a request from an older term: that leader may no longer act on the answer.
     if (question.term < node.leadership.term) return;
@@ -129,14 +134,18 @@ export class Confirmations<Subject> {
 
   replied(
     from: NodeName,
-    { term, confirmId, testimony }: Omit<Question<Subject>, 'subject'> & { readonly testimony: ProbeResult },
+    {
+      term,
+      confirmId,
+      testimony,
+    }: Omit<ConfirmationQuestion<Subject>, 'subject'> & { readonly testimony: ProbeResult },
     now: Instant,
   ): void {
     if (term === this.#ports.node.leadership.term) this.#note(from, confirmId, testimony, now);
   }
 
   /** Ends the round if its verdict is clear or it has timed out. Returns null while the round is still open. */
-  conclude(round: Round<Subject>, now: Instant): Conclusion | null {
+  conclude(round: ConfirmationRound<Subject>, now: Instant): ConfirmationResult | null {
     const { options } = this.#ports.node;
     const verdict = verdictOf(round, options.voters, this.#ageMs(round, now));
     if (verdict === 'undecided') return null;
@@ -149,7 +158,7 @@ export class Confirmations<Subject> {
   }
 
   /** Ends a round. Results that arrive for it later are ignored. */
-  close(round: Round<Subject> | null): void {
+  close(round: ConfirmationRound<Subject> | null): void {
     if (round !== null) this.#open.delete(round.confirmId);
   }
 
@@ -170,7 +179,7 @@ export class Confirmations<Subject> {
     if (tells) this.#ports.onProbeResult(round, now);
   }
 
-  #ageMs({ startedMs }: Round<Subject>, now: Instant): number {
+  #ageMs({ startedMs }: ConfirmationRound<Subject>, now: Instant): number {
     return this.#ports.node.lateness.elapsed(startedMs, now.monotonicMs);
   }
 
@@ -183,7 +192,10 @@ export class Confirmations<Subject> {
 }
 
 /** A round's conclusion, formatted for the leader's log. */
-export function loggedAs(conclusion: Conclusion): { readonly verdict: string; readonly evidence: string[] } {
+export function loggedAs(conclusion: ConfirmationResult): {
+  readonly verdict: string;
+  readonly evidence: string[];
+} {
   const { evidence } = conclusion.verdict === 'dead' ? conclusion.death : conclusion;
   const lines = evidence.map(({ node, verdict, detail }) => `${node}: ${verdict}, ${detail}`);
   return { verdict: conclusion.verdict, evidence: lines };
@@ -192,19 +204,19 @@ export function loggedAs(conclusion: Conclusion): { readonly verdict: string; re
 export const isOutdated = ({ atMs }: Pick<ConfirmedDeath, 'atMs'>, now: Instant): boolean =>
   now.monotonicMs - atMs > CONFIRMATION_KEPT_MS;
 
-const wordsOf = ({ probeResults }: Round<unknown>): ReadonlyMap<NodeName, ProbeResult> =>
+const wordsOf = ({ probeResults }: ConfirmationRound<unknown>): ReadonlyMap<NodeName, ProbeResult> =>
   new Map([...probeResults].map(([node, { word }]) => [node, word]));
 
 /** The verdict of a round so far. A round that times out without one counts as `notDead`. */
-function verdictOf(round: Round<unknown>, voters: readonly Voter[], ageMs: number): Verdict {
+function verdictOf(round: ConfirmationRound<unknown>, voters: readonly Voter[], ageMs: number): Verdict {
   const verdict = judge(wordsOf(round), voters, round.site);
   return verdict === 'undecided' && ageMs > ROUND_TIMEOUT_MS ? 'notDead' : verdict;
 }
 
 /** Why the round did not find the server dead, from the results that found it alive. */
 function outcomeOf(
-  round: Round<unknown>,
-): Pick<Extract<Conclusion, { outcome: string }>, 'outcome' | 'detail'> {
+  round: ConfirmationRound<unknown>,
+): Pick<Extract<ConfirmationResult, { outcome: string }>, 'outcome' | 'detail'> {
   const alive = [...wordsOf(round)].filter(([, { verdict }]) => verdict === 'alive');
   const suspected = `suspected: ${round.suspicion}`;
   if (alive.length === 0)
@@ -215,7 +227,10 @@ function outcomeOf(
 }
 
 /** The round's results for the history, with the leader's own suspicion first. Readers rely on that order. */
-function evidenceOf(round: Round<unknown>, { self, site }: ConfirmingNode['options']): HistoryEvidence[] {
+function evidenceOf(
+  round: ConfirmationRound<unknown>,
+  { self, site }: ConfirmingNode['options'],
+): HistoryEvidence[] {
   const suspected: HistoryEvidence = {
     node: self,
     site,

@@ -12,9 +12,9 @@ import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import {
   FLOWING_RISES,
-  type Flow,
   type Inability,
   type Observation,
+  type OffsetTrend,
   type ProbeOutcome,
   type ProbePace,
   type Receipt,
@@ -94,7 +94,7 @@ function newestReceipt(kept: Receipt | null, shown: Receipt | null): Receipt | n
   return shown.afterMs > kept.afterMs ? shown : kept;
 }
 
-export function flowAfter(flow: Flow | null, offset: bigint, atMs: number): Flow {
+export function flowAfter(flow: OffsetTrend | null, offset: bigint, atMs: number): OffsetTrend {
   if (flow !== null && atMs - flow.atMs < FLOW_SAMPLE_MS) return flow;
   return { offset, atMs, rises: flow !== null && offset > flow.offset ? flow.rises + 1 : 0 };
 }
@@ -203,7 +203,7 @@ const durationOf = (outcome: ProbeOutcome): number =>
   outcome.kind === 'silent' ? outcome.waitedMs : 'answerMs' in outcome ? outcome.answerMs : 0;
 
 /** The flow of a master that is probed too rarely for `flowAfter`. Its driver may have sampled the offset in between. */
-const flowAtSlowPace = (flow: Flow | null, { isFlowing }: ProbePace): Flow | null =>
+const flowAtSlowPace = (flow: OffsetTrend | null, { isFlowing }: ProbePace): OffsetTrend | null =>
   flow === null || isFlowing === undefined
     ? null
     : { offset: flow.offset, atMs: flow.atMs, rises: isFlowing ? FLOWING_RISES : 0 };

@@ -189,7 +189,7 @@ const obstacleSchema = z.object({
   /** The node has no open connection to the server left either, so it cannot reconfigure the server. */
   cannotSteer: unchecked<boolean>().optional(),
 });
-export type Obstacle = Message<typeof obstacleSchema>;
+export type ConnectionObstacle = Message<typeof obstacleSchema>;
 
 const withObstacle = { obstacle: obstacleSchema.optional() };
 
@@ -230,7 +230,7 @@ export type ProbeOutcome = Message<typeof probeOutcomeSchema>;
  */
 export const wasNotAsked = (
   outcome: ProbeOutcome | null | undefined,
-): outcome is ProbeOutcome & { readonly kind: 'silent'; readonly obstacle: Obstacle } =>
+): outcome is ProbeOutcome & { readonly kind: 'silent'; readonly obstacle: ConnectionObstacle } =>
   outcome?.kind === 'silent' && outcome.obstacle !== undefined;
 
 export const observationSchema = z.object({
@@ -268,7 +268,7 @@ export type Receipt = { readonly afterMs: number; readonly fromAddress: string }
 export type Inability = { readonly cause: DiskFailure | 'script' | 'readOnly'; readonly sinceMs: number };
 
 /** The last sample of a server's offset, and how many samples in a row were higher than the one before. */
-export type Flow = { readonly offset: bigint; readonly atMs: number; readonly rises: number };
+export type OffsetTrend = { readonly offset: bigint; readonly atMs: number; readonly rises: number };
 
 /**
  * A master counts as taking a steady flow of writes when so many samples in a row show a higher offset. Sparser writes
@@ -276,7 +276,7 @@ export type Flow = { readonly offset: bigint; readonly atMs: number; readonly ri
  */
 export const FLOWING_RISES = 8;
 
-export const isFlowing = (flow: Flow | null): boolean => flow !== null && flow.rises >= FLOWING_RISES;
+export const isFlowing = (flow: OffsetTrend | null): boolean => flow !== null && flow.rises >= FLOWING_RISES;
 
 export type ReplicaEvidence = {
   readonly newest: { readonly outcome: ProbeOutcome; readonly atMs: number };
@@ -318,7 +318,7 @@ export type ReplicaEvidence = {
   readonly returnedAtMs: number | null;
   readonly unable: Inability | null;
   /** Null if this observer samples the offset too rarely to tell. */
-  readonly flow: Flow | null;
+  readonly flow: OffsetTrend | null;
   /** The time of the first answer that showed the current offset. */
   readonly offsetSinceMs: number | null;
 };

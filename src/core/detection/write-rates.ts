@@ -12,7 +12,7 @@ import type { MetadataState } from '../state/state.ts';
 /** An offset, and when it was seen by the monotonic clock of this node. */
 export type OffsetSample = { readonly offset: bigint; readonly atMs: number };
 
-export type Lag = { readonly bytes: bigint; readonly ms: number };
+export type ReplicationLag = { readonly bytes: bigint; readonly ms: number };
 
 const RATE_LIMITS = {
   /** The number of old samples kept per group. The older they are, the further apart they lie. */
@@ -94,7 +94,7 @@ export class WriteRates {
    * A lower bound on a slave's lag. Master and slave are read at different times, so only what the master held before
    * the slave was read counts. Null if the slave is on another stream, or the master has not been seen.
    */
-  lagOf(group: GroupKey, stream: string, slave: OffsetSample): Lag | null {
+  lagOf(group: GroupKey, stream: string, slave: OffsetSample): ReplicationLag | null {
     const series = this.#fresh(group, slave.atMs);
     if (series?.stream !== stream) return null;
     const { newest, previous, marks } = series;

@@ -61,7 +61,7 @@ export type CoordinatorOptions = {
 };
 
 /** Leadership as the coordinator sees it. `leading` becomes true only once an entry of the current term is applied. */
-export type Leadership = {
+export type LeadershipView = {
   readonly term: Term;
   readonly leader: NodeName | null;
   readonly leading: boolean;
@@ -110,7 +110,7 @@ export class Context {
   readonly runs = new Map<GroupKey, GroupRun>();
   /** The requesters who wait for the fence of their move to be committed, by the id of its history record. */
   readonly moveRequesters = new Map<string, Requester>();
-  leadership: Leadership;
+  leadership: LeadershipView;
   /** When this process last recovered from a stall or a clock jump. It must not suspect any server soon afterwards. */
   stalledUntilMs: number | null = null;
   leadingSinceMs = Number.NEGATIVE_INFINITY;
@@ -130,7 +130,7 @@ export class Context {
   #out: CoordinatorEffect[] = [];
   #nextId = 1;
 
-  constructor(options: CoordinatorOptions, state: () => MetadataState, leadership: Leadership) {
+  constructor(options: CoordinatorOptions, state: () => MetadataState, leadership: LeadershipView) {
     this.options = options;
     this.state = state;
     this.evidenceStore = new EvidenceStore(options.probeIntervalMs);

@@ -15,7 +15,7 @@ import type { GroupKey, NodeName, Term } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import type { ControlAction, ControlOutcome, ControlRequest, ControlResult } from '../promotion/control.ts';
 import { type ServerAccounts, SHARED_ACCOUNTS } from '../state/groups/accounts.ts';
-import type { BrokerKind } from '../state/state.ts';
+import type { BrokerGroupKind } from '../state/state.ts';
 import type { CoordinatorEffect } from './effects.ts';
 
 /** After this long without a result an action counts as failed; it may still arrive, and every action is idempotent. */
@@ -105,7 +105,7 @@ function createPaths() {
 type Where = {
   readonly ref: ReplicaRef;
   readonly address: string;
-  readonly broker: BrokerKind;
+  readonly broker: BrokerGroupKind;
   /** The accounts that the server is to have. Needed if the state cannot supply them, as for a removed group. */
   readonly accounts?: ServerAccounts;
 };

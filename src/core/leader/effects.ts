@@ -8,13 +8,13 @@ import type { ReplicaRef } from '../detection/evidence.ts';
 import type { GroupKey, NodeName, ReplicaId, SiteName } from '../primitives/identifiers.ts';
 import type { ControlRequest, ControlTarget } from '../promotion/control.ts';
 import type { Command } from '../state/command.ts';
-import type { BrokerKind } from '../state/state.ts';
+import type { BrokerGroupKind } from '../state/state.ts';
 import type { CoordinatorMessage } from './messages.ts';
 import type { ClientReply, Heartbeat } from './requests.ts';
 import type { BrokerAsk } from './rocketmq-port.ts';
 
 export type WatchTarget = ControlTarget & {
-  readonly kind: BrokerKind;
+  readonly kind: BrokerGroupKind;
   readonly site: SiteName;
   readonly detectionMs: number;
   /**
@@ -68,10 +68,10 @@ export type CoordinatorEffect =
   /** `requester` is answered when the command is applied; null when nobody waits. */
   | { readonly kind: 'propose'; readonly command: Command; readonly requester: Requester | null }
   | { readonly kind: 'send'; readonly to: NodeName; readonly message: CoordinatorMessage }
-  | { readonly kind: 'steer'; readonly broker: BrokerKind; readonly request: ControlRequest }
+  | { readonly kind: 'steer'; readonly broker: BrokerGroupKind; readonly request: ControlRequest }
   | {
       readonly kind: 'probe';
-      readonly broker: BrokerKind;
+      readonly broker: BrokerGroupKind;
       readonly probeId: number;
       readonly target: ControlTarget;
       readonly timeoutMs: number;

@@ -7,7 +7,7 @@
  * and issues the actions again.
  */
 
-import type { ConfirmedDeath, Round } from '../detection/confirmation.ts';
+import type { ConfirmationRound, ConfirmedDeath } from '../detection/confirmation.ts';
 import type { ReplicaRef, ServerReport } from '../detection/evidence.ts';
 import { unreachable } from '../primitives/assert.ts';
 import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
@@ -56,7 +56,7 @@ export type GroupRun = {
   proposedAtMs: number | null;
   /** The type of the awaited command. Applying a command of another type, such as a client's, does not end the wait. */
   proposedType: CommandType | null;
-  round: Round<Suspect> | null;
+  round: ConfirmationRound<Suspect> | null;
   /** The earliest start of the next confirmation round. */
   nextRoundMs: number;
   /** Consecutive confirmation rounds that did not find the master dead. */

@@ -25,7 +25,7 @@ import {
   replicaIdSchema,
   siteNameSchema,
 } from '../state/state-parts.ts';
-import type { BrokerAnswer, BrokerAsk } from './rocketmq-port.ts';
+import type { BrokerAsk, RocketmqProbeAnswer } from './rocketmq-port.ts';
 
 const ofGroup = { group: groupKeySchema };
 const ofApplication = { kind: z.literal('application'), application: z.string() };
@@ -142,7 +142,7 @@ const brokerEpochSchema = z.object({
   endOffset: z.bigint(),
 });
 
-const answerSchema: z.ZodType<BrokerAnswer> = z.discriminatedUnion('kind', [
+const answerSchema: z.ZodType<RocketmqProbeAnswer> = z.discriminatedUnion('kind', [
   z.object({
     kind: z.literal('answered'),
     answerMs: millisecondsSchema,

@@ -1,5 +1,5 @@
 /** The leader's in-memory progress of a planned move. */
-import type { ProgramsRead, Receiver } from '../promotion/programs.ts';
+import type { ProgramsRead, ReplyReceiver } from '../promotion/programs.ts';
 
 export type OffsetAt = { readonly atMs: number; readonly offset: bigint };
 export type ProgramsAt = { readonly atMs: number; readonly read: ProgramsRead };
@@ -17,7 +17,7 @@ export type MoveProgress = {
    * The client connections that had unsent replies at every reading. Null before the first reading, and again when
    * writes are paused.
    */
-  receivers: readonly Receiver[] | null;
+  receivers: readonly ReplyReceiver[] | null;
   /** When a connection in `receivers` was last seen to have sent all its replies. */
   sentMs: number;
 };

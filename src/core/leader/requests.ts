@@ -11,7 +11,7 @@ import { type Message, millisecondsSchema, unchecked } from '../detection/messag
 import type { Epoch, GroupKey, Lineage, ReplicaId, SiteName } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { accepted, type RefusalCode, type Result, refused } from '../primitives/refusal.ts';
-import type { Inspection } from '../promotion/control.ts';
+import type { ServerInspection } from '../promotion/control.ts';
 import type { SurvivalRow } from '../promotion/predict.ts';
 import { type Truncation, truncationSchema } from '../promotion/truncation.ts';
 import type { Command } from '../state/command.ts';
@@ -112,7 +112,7 @@ export type GroupPlan = {
     readonly site: SiteName;
     readonly address: string;
     /** What preflight read from the server. Null if it did not answer, and `error` then says why. */
-    readonly inspection: Inspection | null;
+    readonly inspection: ServerInspection | null;
     readonly error: string | null;
   }[];
   readonly problems: readonly PlanFinding[];

@@ -58,7 +58,7 @@ export type BrokerAsk =
       readonly haAddress: string | null;
     };
 
-export type BrokerAnswer =
+export type RocketmqProbeAnswer =
   /**
    * The answer to a probe. A field is null if the answer lacked it. `brokerId` is 0 on a broker that believes it is the
    * master.
@@ -82,10 +82,10 @@ export type BrokerAnswer =
   | { readonly kind: 'silent'; readonly waitedMs: number };
 
 /** Whether the answer shows that something at the address speaks RocketMQ's protocol. */
-export const hasAnswered = ({ kind }: BrokerAnswer): boolean =>
+export const hasAnswered = ({ kind }: RocketmqProbeAnswer): boolean =>
   kind === 'answered' || kind === 'answeredError' || kind === 'acknowledged';
 
 export type RocketmqPort = {
-  ask(address: string, ask: BrokerAsk, timeoutMs: number): Promise<BrokerAnswer>;
+  ask(address: string, ask: BrokerAsk, timeoutMs: number): Promise<RocketmqProbeAnswer>;
   close(): Promise<void>;
 };

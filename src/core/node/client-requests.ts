@@ -26,7 +26,7 @@ import type { LeaderFeatures } from './leader-features.ts';
 /** The node's loop handles changes of members itself, because they concern Raft. */
 export type CoordinatorRequest = Exclude<ClientRequest, { type: 'changeMembers' }>;
 
-export type RequestParts = LeaderFeatures & {
+export type RequestContext = LeaderFeatures & {
   readonly context: Context;
   readonly reconcile: (group: BrokerGroup) => void;
   /** The time of the newest input. Callbacks use it, because they run long after the request arrived. */
@@ -34,7 +34,7 @@ export type RequestParts = LeaderFeatures & {
 };
 
 export function handleRequest(
-  parts: RequestParts,
+  parts: RequestContext,
   requester: Requester,
   request: CoordinatorRequest,
   now: Instant,
@@ -104,7 +104,7 @@ export function handleRequest(
   }
 }
 
-function planRotation({ drills, rotations }: RequestParts, terms: RotationTerms, now: Instant): ReplyValue {
+function planRotation({ drills, rotations }: RequestContext, terms: RotationTerms, now: Instant): ReplyValue {
   const previews = terms.idcs.map((idc) => drills.preview({ kind: 'evacuation', idc, groups: null }, now));
   const all = previews.flatMap(({ rows }) => rows);
   const rows = all
@@ -115,7 +115,7 @@ function planRotation({ drills, rotations }: RequestParts, terms: RotationTerms,
 }
 
 function handleStreamRequest(
-  { context, sessions, probedGaps }: RequestParts,
+  { context, sessions, probedGaps }: RequestContext,
   requester: Requester,
   request: SessionRequest | MaintenanceRequest | MoveProbesReport,
   now: Instant,

@@ -24,13 +24,13 @@ import { noticeChanges } from '../failover/redis/settings-watch.ts';
 import { superviseWatched } from '../failover/redis/watch-only/watch-only.ts';
 import type { BrokerSets } from '../failover/rocketmq/broker-sets.ts';
 import type { BrokerHeard } from '../failover/rocketmq/evidence.ts';
-import { Context, type CoordinatorOptions, type Leadership } from '../leader/context.ts';
+import { Context, type CoordinatorOptions, type LeadershipView } from '../leader/context.ts';
 import type { ControlDone } from '../leader/control-dispatcher.ts';
 import type { CoordinatorEffect, GroupPace, Requester } from '../leader/effects.ts';
 import { enterPhase, type GroupRun, noteResync } from '../leader/group-run.ts';
 import { type BrokerRef, type CoordinatorMessage, isBrokerSetMessage } from '../leader/messages.ts';
 import type { Replacement } from '../leader/replacement.ts';
-import type { BrokerAnswer } from '../leader/rocketmq-port.ts';
+import type { RocketmqProbeAnswer } from '../leader/rocketmq-port.ts';
 import { GroupSweep } from '../leader/rules.ts';
 import { unreachable } from '../primitives/assert.ts';
 import { type GroupKey, type NodeName, term } from '../primitives/identifiers.ts';
@@ -55,7 +55,7 @@ import { LostIdcWatch } from './lost-idcs.ts';
 import type { NodeComparison } from './node-comparison.ts';
 import { type NodesView, NodeWatch } from './node-health.ts';
 import { preferredSuccessor } from './preferred-leader.ts';
-import { type GroupFigures, type ServerHealth, ServerWatch } from './server-health.ts';
+import { type GroupFigures, type ServerHealth, ServerHealthWatch } from './server-health.ts';
 import { successorOfUnfitLeader } from './unfit-leader.ts';
 import {
   announceGroup,
@@ -106,7 +106,7 @@ export class Coordinator {
   readonly #features: LeaderFeatures;
   readonly #alerts: AlertSharing;
   readonly #nodes: NodeWatch;
-  readonly #servers: ServerWatch;
+  readonly #servers: ServerHealthWatch;
   readonly #lostIdcs: LostIdcWatch;
   readonly #partition: IdcPartitionWatch;
   readonly #sharing: EvidenceSharing;
@@ -138,7 +138,7 @@ export class Coordinator {
     );
     this.#alerts = new AlertSharing(this.#context);
     this.#nodes = new NodeWatch(this.#context, restartedMs, this.disk);
-    this.#servers = new ServerWatch(this.#context);
+    this.#servers = new ServerHealthWatch(this.#context);
     this.#lostIdcs = new LostIdcWatch(this.#context, this);
     this.#partition = new IdcPartitionWatch(this.#context, this);
     this.#sharing = new EvidenceSharing(this.#context, (now) => this.#nodes.nextReport(now));
@@ -248,7 +248,7 @@ export class Coordinator {
     this.#context.closeWatch.leaderSilent(now.monotonicMs - this.#leaderHeardMs, now);
   }
 
-  leadership(next: Leadership, now: Instant): CoordinatorEffect[] {
+  leadership(next: LeadershipView, now: Instant): CoordinatorEffect[] {
     const context = this.#context;
     const before = context.leadership;
     context.leadership = next;
@@ -396,7 +396,7 @@ export class Coordinator {
     return this.#context.takeEffects();
   }
 
-  brokerAnswered(askId: number, answer: BrokerAnswer, now: Instant): CoordinatorEffect[] {
+  brokerAnswered(askId: number, answer: RocketmqProbeAnswer, now: Instant): CoordinatorEffect[] {
     this.#features.brokerSets.answered(askId, answer, now);
     return this.#context.takeEffects();
   }

@@ -9,22 +9,22 @@ import type { NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import type { RaftCore } from '../raft/raft-core.ts';
-import type { Configuration, RaftEntry } from '../raft/types.ts';
+import type { RaftConfiguration, RaftEntry } from '../raft/types.ts';
 import { checkLevel } from '../state/command.ts';
 import { checkCommand, decodeCommand, encodeCommand, isMemberChange } from '../state/command-codec.ts';
 import type { MetadataState, TierMember } from '../state/state.ts';
 import { planMemberChange, planPromotion } from '../state/tier/member-plan.ts';
 import type { MemberChange } from '../state/tier/members.ts';
 import { mayDecide } from './leader-watch.ts';
-import type { Outgoing, PendingRequests } from './pending-requests.ts';
+import type { OutgoingEffects, PendingRequests } from './pending-requests.ts';
 
-const configurationOf = (members: readonly TierMember[]): Configuration => ({
+const configurationOf = (members: readonly TierMember[]): RaftConfiguration => ({
   voters: members.flatMap(({ name, isLearner }) => (isLearner ? [] : name)),
   learners: members.flatMap(({ name, isLearner }) => (isLearner ? name : [])),
 });
 
 /** Raft's configuration in this state; null before the tier is founded. */
-export const configurationOfState = ({ members }: MetadataState): Configuration | null =>
+export const configurationOfState = ({ members }: MetadataState): RaftConfiguration | null =>
   members.size === 0 ? null : configurationOf([...members.values()]);
 
 /** The members that a log entry names, if any. Only a log's first `tier.bootstrap` counts: the rule refuses others. */
@@ -34,7 +34,7 @@ export function membersIn({ data, index }: RaftEntry, isFirst: boolean): readonl
   return command.type === 'member.change' || command.type === 'tier.bootstrap' ? command.members : null;
 }
 
-export function configurationIn(entry: RaftEntry, isFirst: boolean): Configuration | null {
+export function configurationIn(entry: RaftEntry, isFirst: boolean): RaftConfiguration | null {
   const members = membersIn(entry, isFirst);
   return members && configurationOf(members);
 }
@@ -50,7 +50,7 @@ type Parts = {
   readonly raft: RaftCore;
   readonly state: () => MetadataState;
   readonly pending: PendingRequests;
-  readonly out: Outgoing;
+  readonly out: OutgoingEffects;
 };
 
 export class MemberChanges {

@@ -38,7 +38,12 @@ import { configurationIn, configurationOfState, MemberChanges } from './member-c
 import { type NodeFigures, type NodeStatus, nodeStatus } from './node-api.ts';
 import { NodeComparison } from './node-comparison.ts';
 import type { NodeFinding } from './node-health.ts';
-import { createPendingRequests, Outgoing, type PendingRequests, Proposals } from './pending-requests.ts';
+import {
+  createPendingRequests,
+  OutgoingEffects,
+  type PendingRequests,
+  Proposals,
+} from './pending-requests.ts';
 import type { NodeEffect, NodeInput, NodeOptions, PeerMessage } from './ports.ts';
 import { RequestRouter } from './request-router.ts';
 import { Rest } from './rest.ts';
@@ -123,7 +128,7 @@ export class NodeLoop {
   readonly #coordinator: Coordinator;
   readonly #pending: PendingRequests;
   readonly #applied: AppliedState;
-  readonly #out = new Outgoing();
+  readonly #out = new OutgoingEffects();
   readonly #inbox: Inbox;
   readonly #checkLevel = (command: Command) => checkLevel(command, this.state().featureLevel);
   readonly #proposals = new Proposals(this.#checkLevel);

@@ -144,7 +144,7 @@ export function createPendingRequests(requestTimeoutMs: number) {
 }
 
 /** Collects the effects of one step, in order. Nothing is performed here. */
-export class Outgoing {
+export class OutgoingEffects {
   #effects: NodeEffect[] = [];
 
   push(effect: NodeEffect): void {
@@ -210,7 +210,12 @@ export class Proposals {
   }
 
   /** Appends all waiting commands at once. Returns them if Raft did not accept them. */
-  appendTo(raft: RaftCore, pending: PendingRequests, out: Outgoing, now: Instant): readonly Proposal[] {
+  appendTo(
+    raft: RaftCore,
+    pending: PendingRequests,
+    out: OutgoingEffects,
+    now: Instant,
+  ): readonly Proposal[] {
     if (this.count === 0) return NONE;
     const proposals = this.#unappended.filter((proposal) => this.#isKnownToAll(proposal, out));
     this.#unappended = [];
@@ -232,7 +237,7 @@ export class Proposals {
    * Whether the feature level allows the command. If not, its requester is refused. Without a requester an error is
    * logged, because the rule that proposed the command should have checked the level.
    */
-  #isKnownToAll({ command, requester }: Proposal, out: Outgoing): boolean {
+  #isKnownToAll({ command, requester }: Proposal, out: OutgoingEffects): boolean {
     const checked = this.#checkLevel(command);
     if (checked.ok) return true;
     const fields = { type: command.type, refusal: checked.refusal };

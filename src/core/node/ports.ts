@@ -9,7 +9,7 @@ import type { CoordinatorOptions } from '../leader/context.ts';
 import type { CoordinatorEffect, GroupPace, WatchTarget } from '../leader/effects.ts';
 import type { CoordinatorMessage } from '../leader/messages.ts';
 import type { ClientReply, ClientRequest, HeartbeatOrders } from '../leader/requests.ts';
-import type { BrokerAnswer } from '../leader/rocketmq-port.ts';
+import type { RocketmqProbeAnswer } from '../leader/rocketmq-port.ts';
 import type { Epoch, GroupKey, NodeName, SiteName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import type { Result } from '../primitives/refusal.ts';
@@ -142,7 +142,7 @@ export type NodeInput =
     }
   /** A listener of this node has heard from a RocketMQ broker. */
   | { readonly kind: 'broker'; readonly heard: BrokerHeard }
-  | { readonly kind: 'brokerAnswered'; readonly askId: number; readonly answer: BrokerAnswer }
+  | { readonly kind: 'brokerAnswered'; readonly askId: number; readonly answer: RocketmqProbeAnswer }
   /** This process was stalled, or its clocks jumped, for this long. It must not suspect any server for that silence. */
   | { readonly kind: 'stalled'; readonly stalledMs: number }
   /** A node of another tier has answered at the address of the member `node`, and has proven the peer secret. */

@@ -21,7 +21,7 @@ import { checkCommand } from '../state/command-codec.ts';
 import { CONSUMERS_LEVEL } from '../state/state-parts.ts';
 import type { AppliedState } from './applied-state.ts';
 import { mayDecide } from './leader-watch.ts';
-import type { IndexedValue, Outgoing, PendingRequests } from './pending-requests.ts';
+import type { IndexedValue, OutgoingEffects, PendingRequests } from './pending-requests.ts';
 import { SessionForwards } from './session-forwards.ts';
 
 /**
@@ -56,7 +56,7 @@ type RequestRouterParts = {
   readonly raft: RaftCore;
   readonly pending: PendingRequests;
   readonly applied: AppliedState;
-  readonly out: Outgoing;
+  readonly out: OutgoingEffects;
   readonly takeId: () => number;
   /**
    * Whether all nodes know the command. It must not be forwarded otherwise, because a leader of an older release would

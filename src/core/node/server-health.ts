@@ -13,7 +13,7 @@ import {
   wasNotAsked,
 } from '../detection/evidence.ts';
 import { silentLinkForMs } from '../detection/suspicion.ts';
-import type { Lag } from '../detection/write-rates.ts';
+import type { ReplicationLag } from '../detection/write-rates.ts';
 import { hasUnaskableBrokers } from '../failover/rocketmq/broker-access.ts';
 import { type BrokerEvidenceRow, periodsOfRows } from '../failover/rocketmq/evidence.ts';
 import { DEFAULT_HEARTBEAT_MS, heartbeatIntervalMs } from '../failover/rocketmq/periods.ts';
@@ -74,7 +74,7 @@ export type ServerFigures = {
   /**
    * The slave's lag. Unlike `health.lagBytes`, it excludes what was written between the master's and the slave's probe.
    */
-  readonly lag: Lag | null;
+  readonly lag: ReplicationLag | null;
 };
 
 /** This node's measurements, computed for one group at a time. Use the object within one turn of the event loop. */
@@ -157,7 +157,7 @@ function conditionOfReport(group: BrokerGroup, { id, stranger }: Replica, report
   return receives ? UP : { state: 'unlinked', detail: 'it answers, but receives from no master' };
 }
 
-export class ServerWatch {
+export class ServerHealthWatch {
   readonly #context: Context;
   /** The last report of each declared server, from whichever node. It is kept while the server is down. */
   readonly #last = new ReplicaMap<LastReport>();

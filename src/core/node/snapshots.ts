@@ -13,7 +13,7 @@ import { advance, type Steps } from '../primitives/steps.ts';
 import type { RaftCore } from '../raft/raft-core.ts';
 import { writeSnapshot } from '../state/snapshot.ts';
 import { type AppliedState, type LoadedState, loadState } from './applied-state.ts';
-import type { Outgoing } from './pending-requests.ts';
+import type { OutgoingEffects } from './pending-requests.ts';
 import type { NodeEffect, NodeOptions } from './ports.ts';
 
 type Persist = Extract<NodeEffect, { kind: 'persist' }>;
@@ -35,7 +35,7 @@ export class Snapshots {
   readonly #sliceBytes: number;
   readonly #raft: RaftCore;
   readonly #applied: AppliedState;
-  readonly #out: Outgoing;
+  readonly #out: OutgoingEffects;
   #work: Work = NONE;
   #isSliceAsked = false;
   #isTooLarge = false;
@@ -45,7 +45,7 @@ export class Snapshots {
    */
   #bytesSinceSnapshot = 0;
 
-  constructor(options: NodeOptions, raft: RaftCore, applied: AppliedState, out: Outgoing) {
+  constructor(options: NodeOptions, raft: RaftCore, applied: AppliedState, out: OutgoingEffects) {
     this.#options = options;
     this.#sliceBytes = options.snapshotSliceBytes ?? LIMITS.snapshotSliceBytes;
     this.#raft = raft;

@@ -13,7 +13,7 @@ export const DELIVERY_STATES = [
   'unknown',
 ] as const;
 
-export type Delivery = {
+export type DeliveryStatus = {
   readonly consumerGroup: string;
   readonly state: (typeof DELIVERY_STATES)[number];
   readonly member: string | null;
@@ -41,7 +41,7 @@ export type MessageLife = {
   readonly fateText: string;
   readonly transaction?: (typeof TRANSACTION_STATES)[number] | undefined;
   readonly delay?: { readonly dueWallMs: number; readonly position: string } | undefined;
-  readonly deliveries: Delivery[];
+  readonly deliveries: DeliveryStatus[];
   readonly content: {
     readonly key: string | null;
     readonly properties: string | null;

@@ -1,6 +1,6 @@
 /**
  * Chooses the new master. Servers are first revoked (stopped from acknowledging writes) and then read. The one whose
- * data reaches furthest in the group's committed history wins: it has the best `Place` (`history-place.ts`). That
+ * data reaches furthest in the group's committed history wins: it has the best `HistoryPosition` (`history-place.ts`). That
  * outranks every preference, because only that server is sure to hold every acknowledged write. IDC, priority and id
  * break ties, and an IDC that is being evacuated comes last.
  *
@@ -13,17 +13,23 @@ import { epoch, type ReplicaId, type SiteName } from '../primitives/identifiers.
 import { retainedOf } from '../state/groups/restarts.ts';
 import { acknowledgingCount, activeSyncSet } from '../state/queries.ts';
 import type { BrokerGroup, HistoryCandidate, Replica } from '../state/state.ts';
-import { type CandidateInput, type Choice, type Fencing, type Ground, isSilent } from './choice.ts';
+import { type CandidateInput, type Fencing, type Ground, isSilent, type PromotionChoice } from './choice.ts';
 import {
   type CountedRead,
-  type Coverage,
   coverageOf,
   describeUncovered,
   missingOf,
   promisesNothing,
   type ServerRead,
+  type SyncSetCoverage,
 } from './coverage.ts';
-import { comparePlaces, holdsBeginning, lastTakenInBy, type Place, sharedUpTo } from './history-place.ts';
+import {
+  comparePlaces,
+  type HistoryPosition,
+  holdsBeginning,
+  lastTakenInBy,
+  sharedUpTo,
+} from './history-place.ts';
 import {
   byRank,
   isAtRest,
@@ -121,7 +127,7 @@ function pick(group: BrokerGroup, fits: readonly Fit[], phase: Fencing): Pick {
  * not show which server holds the data, and the others would be overwritten. A replica that was revoked during a full
  * resync holds partial data. That blocks the choice only if it is the named master, or if the offsets must decide.
  */
-function chooseFirstMaster(input: CandidateInput, phase: Fencing): Choice {
+function chooseFirstMaster(input: CandidateInput, phase: Fencing): PromotionChoice {
   const { group, reads, collectionOver } = input;
   const fits: Fit[] = [];
   for (const replica of group.replicas) {
@@ -177,7 +183,7 @@ function chooseFirstMaster(input: CandidateInput, phase: Fencing): Choice {
  * The newest epoch whose acknowledged writes this server may hold: the epoch in which it may have acknowledged writes
  * itself, or the one before an epoch whose initial data it holds in full.
  */
-function speaksFor(read: CountedRead, { branches, history }: Coverage): number {
+function speaksFor(read: CountedRead, { branches, history }: SyncSetCoverage): number {
   const { replica, incarnation, report, place } = read;
   const named =
     branches.get(report.lineage) ??
@@ -191,10 +197,10 @@ function speaksFor(read: CountedRead, { branches, history }: Coverage): number {
   return Math.max(named, ...vouched);
 }
 
-type Beginning = { readonly epoch: number; readonly place: Place };
+type Beginning = { readonly epoch: number; readonly place: HistoryPosition };
 
 /** The position in the replication history at which each epoch and each aborted promotion is known to have begun. */
-const beginningsOf = ({ history: { reigns, givenUp } }: Coverage): readonly Beginning[] => [
+const beginningsOf = ({ history: { reigns, givenUp } }: SyncSetCoverage): readonly Beginning[] => [
   ...reigns.map(({ epoch, cut }) => ({ epoch, place: { epoch, offset: cut } })),
   ...givenUp.flatMap(({ epoch, cutEpoch, cut }) =>
     cutEpoch === null ? [] : [{ epoch, place: { epoch: cutEpoch, offset: cut } }],
@@ -213,7 +219,7 @@ const beginningsOf = ({ history: { reigns, givenUp } }: Coverage): readonly Begi
  * `speaksFor` gives for the other server. Any of that server's bytes that this promotion did not begin with were
  * therefore never acknowledged.
  */
-export function leavesNothing(candidate: CountedRead, coverage: Coverage): boolean {
+export function leavesNothing(candidate: CountedRead, coverage: SyncSetCoverage): boolean {
   const { history, counted } = coverage;
   const beginnings = beginningsOf(coverage);
   return counted.every((other) => {
@@ -300,11 +306,11 @@ function floorFor(group: BrokerGroup, { report }: CountedRead): bigint {
 
 type Judged = {
   readonly best: CountedRead | null;
-  readonly coverage: Coverage;
+  readonly coverage: SyncSetCoverage;
   readonly shortfall: string | null;
 };
 
-function judgeReads(input: CandidateInput, phase: Fencing, coverage: Coverage): Judged {
+function judgeReads(input: CandidateInput, phase: Fencing, coverage: SyncSetCoverage): Judged {
   const { group } = input;
   const ordered = [...coverage.counted].sort(byMerit(input, phase, coverage.counted));
   const best = ordered.find((read) => leavesNothing(read, coverage)) ?? ordered[0] ?? null;
@@ -362,7 +368,7 @@ const unreadOf = (group: BrokerGroup, reads: readonly ServerRead[]): Replica[] =
 export function candidateRows(
   group: BrokerGroup,
   reads: readonly ServerRead[],
-  coverage: Coverage,
+  coverage: SyncSetCoverage,
   chosen: ReplicaId | null,
 ): HistoryCandidate[] {
   const rows = [...new Map(reads.map((read) => [read.replica, read])).values()].map((read) => {
@@ -428,7 +434,7 @@ function retainedAfter(
   return mayHoldMoreThan(group, chosen, reads).filter((id) => acceptsLoss || named.includes(id));
 }
 
-function decline(input: CandidateInput, judged: Judged): Choice {
+function decline(input: CandidateInput, judged: Judged): PromotionChoice {
   const { group, reads, whyUnread = isSilent } = input;
   const { coverage } = judged;
   const best = judged.best;
@@ -452,7 +458,7 @@ function decline(input: CandidateInput, judged: Judged): Choice {
 }
 
 /** The outcome when the best candidate is in an IDC where an operator has paused automation: nobody is promoted. */
-function keepOut({ group, reads }: CandidateInput, { coverage }: Judged, best: ServerRead): Choice {
+function keepOut({ group, reads }: CandidateInput, { coverage }: Judged, best: ServerRead): PromotionChoice {
   const { site } = replicaOf(group, best.replica);
   return {
     kind: 'closed',
@@ -475,7 +481,7 @@ function promote(
   read: ServerRead,
   ground: Ground,
   toRetain: readonly ReplicaId[] = [],
-): Choice {
+): PromotionChoice {
   const { group, reads } = input;
   const { report, replica } = read;
   const reinstated = goesOn(group, read);
@@ -505,7 +511,7 @@ function promote(
  * The promotion that the disks of restarted servers justify. Null if there is none, or if an operator named another
  * server.
  */
-function resume(input: CandidateInput, phase: Fencing, judged: Judged): Choice | null {
+function resume(input: CandidateInput, phase: Fencing, judged: Judged): PromotionChoice | null {
   const { group, reads } = input;
   const restart = judgeRestart(group, reads);
   if (restart?.kind !== 'resume') return null;
@@ -522,12 +528,12 @@ function resume(input: CandidateInput, phase: Fencing, judged: Judged): Choice |
 /**
  * Handles a choice that is not proven lossless: promotes if an operator has accepted the loss, and declines otherwise.
  */
-function force(input: CandidateInput, phase: Fencing, judged: Judged): Choice {
+function force(input: CandidateInput, phase: Fencing, judged: Judged): PromotionChoice {
   const read = phase.unsafe && input.collectionOver ? bestUnproven(input, phase, judged.best) : null;
   return read === null ? decline(input, judged) : promote(input, judged, read, 'unsafe');
 }
 
-function groundOf({ syncSets }: BrokerGroup, { counted }: Coverage): Ground {
+function groundOf({ syncSets }: BrokerGroup, { counted }: SyncSetCoverage): Ground {
   if (syncSets.every(promisesNothing)) return 'async';
   return counted.some(({ report }) => report.mayNotTruncate === true) ? 'unverified' : 'proven';
 }
@@ -550,7 +556,7 @@ function waitsForMore(input: CandidateInput, phase: Fencing, best: CountedRead, 
  * Chooses a candidate, waits, or reports what is missing. Call it only for a group in phase `fencing`, and again after
  * every further read. Before the first epoch, all declared replicas must have been read.
  */
-export function chooseCandidate(given: CandidateInput): Choice {
+export function chooseCandidate(given: CandidateInput): PromotionChoice {
   const { group } = given;
   const phase = group.phase;
   assert(phase.kind === 'fencing', `${group.key} is ${phase.kind}: candidates are chosen while fencing`);

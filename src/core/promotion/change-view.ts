@@ -144,7 +144,7 @@ const RULES_LEFT_FOR_PROMOTIONS = 4;
  */
 const RULES_FOR_REPLACEMENT = 2;
 
-export type ChangeView = {
+export type ServerChangeView = {
   readonly input: ChangeInput;
   readonly group: BrokerGroup;
   readonly epochRecord: EpochRecord;
@@ -186,7 +186,7 @@ export const restarted = (input: ChangeInput, member: SyncSetMember): boolean =>
  * after the master confirmed this sync set proves that: an earlier one may show the process that ran before the
  * member's.
  */
-export const isGone = ({ input, last }: ChangeView, member: SyncSetMember): boolean => {
+export const isGone = ({ input, last }: ServerChangeView, member: SyncSetMember): boolean => {
   const { granted } = input.progress;
   const { askedMs } = stateOf(input, member.replica);
   if (askedMs === null || granted === null || granted.version !== last.version) return false;
@@ -281,7 +281,7 @@ function hasRoomForChange(group: BrokerGroup): boolean {
  * Builds the view from which sync set changes are planned. Null if nothing may be changed: the group is not active, or
  * its master does not answer as a master with the recorded run id.
  */
-export function viewOf(input: ChangeInput): ChangeView | null {
+export function viewOf(input: ChangeInput): ServerChangeView | null {
   const { group } = input;
   const epochRecord = group.reigns.at(-1);
   const last = group.syncSets.at(-1);

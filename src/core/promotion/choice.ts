@@ -46,7 +46,7 @@ export type CandidateInput = {
  */
 export type Ground = 'proven' | 'unverified' | 'async' | 'restarted' | 'unsafe';
 
-export type Choice =
+export type PromotionChoice =
   | {
       readonly kind: 'promote';
       readonly candidate: ReplicaId;

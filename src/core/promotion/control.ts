@@ -248,7 +248,7 @@ const inspectionSchema = z.object({
   /** The changes that an adoption would make, one a line, in order. */
   changes: z.array(z.string()),
 });
-export type Inspection = Message<typeof inspectionSchema>;
+export type ServerInspection = Message<typeof inspectionSchema>;
 
 /** A setting or user of a server that differs from what pollux expects. */
 const findingSchema = z.object({
@@ -259,7 +259,7 @@ const findingSchema = z.object({
   mended: z.boolean(),
   advice: z.string(),
 });
-export type Finding = Message<typeof findingSchema>;
+export type SettingDeviation = Message<typeof findingSchema>;
 
 const serverCheckSchema = z.object({
   profile: serverProfileSchema.optional(),

@@ -19,10 +19,10 @@ import {
   branchesOf,
   comparePlaces,
   continuationOf,
+  type HistoryPosition,
   holdsBeginning,
   isCandidateOf,
   lastTakenInBy,
-  type Place,
   placeInHistory,
 } from './history-place.ts';
 
@@ -91,7 +91,7 @@ export type CountedRead = {
   readonly replica: ReplicaId;
   readonly incarnation: Incarnation;
   readonly report: ServerReport;
-  readonly place: Place;
+  readonly place: HistoryPosition;
   /** The epoch of which this same process was the master, so that it holds all of that epoch's writes; null if none. */
   readonly masterOfEpoch: EpochRecord | null;
   /**
@@ -101,7 +101,7 @@ export type CountedRead = {
   readonly tried: AbortedPromotion | null;
 };
 
-export type Coverage = {
+export type SyncSetCoverage = {
   /** The servers that count for the proof, the one whose data reaches furthest first. */
   readonly counted: readonly CountedRead[];
   readonly excluded: readonly { readonly replica: ReplicaId; readonly why: string }[];
@@ -193,7 +193,7 @@ function withContinuation(group: GroupHistory, reads: readonly ServerRead[]): Gr
  * Works out which servers count for a proof, and which sync sets in force they leave unsatisfied. A replica that was
  * read twice counts by its last report.
  */
-export function coverageOf(committed: GroupHistory, reads: readonly ServerRead[]): Coverage {
+export function coverageOf(committed: GroupHistory, reads: readonly ServerRead[]): SyncSetCoverage {
   const counted: CountedRead[] = [];
   const excluded: { replica: ReplicaId; why: string }[] = [];
   const newest = [...new Map(reads.map((read) => [read.replica, read])).values()];
@@ -213,7 +213,7 @@ export function coverageOf(committed: GroupHistory, reads: readonly ServerRead[]
 }
 
 /** One line for operators: what the set requires, and which members have not been read. */
-export function describeUncovered(set: SyncSet, coverage: Coverage): string {
+export function describeUncovered(set: SyncSet, coverage: SyncSetCoverage): string {
   const missing = missingOf(set, coverage);
   const names = missing.length === 0 ? 'none is left to read' : `not read: ${missing.join(', ')}`;
   const k = acknowledgingCount(set);
@@ -225,7 +225,7 @@ export function describeUncovered(set: SyncSet, coverage: Coverage): string {
 }
 
 /** The members of a set that were not read, have restarted, or do not count for the proof for another reason. */
-export const missingOf = (set: SyncSet, coverage: Coverage): ReplicaId[] =>
+export const missingOf = (set: SyncSet, coverage: SyncSetCoverage): ReplicaId[] =>
   set.members
     .filter(
       (member) =>

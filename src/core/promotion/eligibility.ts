@@ -12,7 +12,7 @@ import type { ReplicaId } from '../primitives/identifiers.ts';
 import { findReplica } from '../state/queries.ts';
 import type { BrokerGroup, Replica } from '../state/state.ts';
 import { chooseCandidate } from './candidates.ts';
-import type { CandidateInput, Choice, Eligibility } from './choice.ts';
+import type { CandidateInput, Eligibility, PromotionChoice } from './choice.ts';
 import { releaseOrder } from './server-profile.ts';
 
 /** A server whose clock differs this much from the master's is reported, and loses ties. */
@@ -67,11 +67,11 @@ export function eligibilityOf(
   };
 }
 
-type Promotion = Extract<Choice, { kind: 'promote' }>;
+type Promotion = Extract<PromotionChoice, { kind: 'promote' }>;
 type Bar = NonNullable<Eligibility['bar']>;
 
 /** The outcome when a lossless promotion is provable only for a server that must not be promoted automatically. */
-type Barred = Omit<Exclude<Choice, Promotion>, 'kind'> & { readonly kind: 'barred' };
+type Barred = Omit<Exclude<PromotionChoice, Promotion>, 'kind'> & { readonly kind: 'barred' };
 
 export const overrulingText = (group: BrokerGroup, id: ReplicaId, { losesData }: Bar): string =>
   losesData
@@ -98,7 +98,7 @@ function withOperatorsWord(input: CandidateInput): CandidateInput {
 /**
  * Like `chooseCandidate`, but skips servers that must not be promoted because of their priority, clock or missing data.
  */
-export function chooseEligible(given: CandidateInput): Choice | Barred {
+export function chooseEligible(given: CandidateInput): PromotionChoice | Barred {
   const input = withOperatorsWord(given);
   const { group } = input;
   const first = chooseCandidate(input);

@@ -99,14 +99,14 @@ export function branchesOf(history: GroupHistory, reads: readonly Named[]): Bran
 }
 
 /** The epoch (or aborted promotion) that wrote the last byte that a server holds, and the offset of that byte. */
-export type Place = { readonly epoch: Epoch; readonly offset: bigint };
+export type HistoryPosition = { readonly epoch: Epoch; readonly offset: bigint };
 
-type Placed = { readonly place: Place } | { readonly place: null; readonly why: string };
+type Placed = { readonly place: HistoryPosition } | { readonly place: null; readonly why: string };
 
 /** A group's epochs and aborted promotions, oldest first. `reigns` holds at least the newest epoch. */
 type History = Pick<BrokerGroup, 'reigns' | 'givenUp'>;
 
-export const comparePlaces = (one: Place, other: Place): number => {
+export const comparePlaces = (one: HistoryPosition, other: HistoryPosition): number => {
   if (one.epoch !== other.epoch) return one.epoch - other.epoch;
   return one.offset === other.offset ? 0 : one.offset < other.offset ? -1 : 1;
 };
@@ -211,7 +211,7 @@ export function continuationOf(
  */
 type Stretch = { readonly branch: AbortedPromotion | null; readonly upTo: bigint };
 
-function stretchesTo(place: Place, history: History): Stretch[] {
+function stretchesTo(place: HistoryPosition, history: History): Stretch[] {
   const stretches: Stretch[] = [];
   let upTo = place.offset;
   let epoch: Epoch | null = place.epoch;
@@ -226,7 +226,7 @@ function stretchesTo(place: Place, history: History): Stretch[] {
 }
 
 /** The offset up to which servers at these two positions in the history hold the same bytes. */
-export function sharedUpTo(one: Place, other: Place, history: History): bigint {
+export function sharedUpTo(one: HistoryPosition, other: HistoryPosition, history: History): bigint {
   const others = stretchesTo(other, history);
   let shared = 0n;
   for (const { branch, upTo } of stretchesTo(one, history)) {
@@ -243,7 +243,7 @@ export function sharedUpTo(one: Place, other: Place, history: History): bigint {
  * Whether a server at this position in the history holds all the data that this epoch, or aborted promotion, began
  * with.
  */
-export function holdsBeginning(place: Place, epoch: Epoch, history: History): boolean {
+export function holdsBeginning(place: HistoryPosition, epoch: Epoch, history: History): boolean {
   const stretches = stretchesTo(place, history);
   const promotion = promotionOf(history, epoch);
   const epochRecord = history.reigns.find((one) => one.epoch === epoch);

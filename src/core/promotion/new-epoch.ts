@@ -5,7 +5,7 @@ import { must } from '../primitives/assert.ts';
 import type { Incarnation, ReplicaId } from '../primitives/identifiers.ts';
 import { acknowledgingCount } from '../state/queries.ts';
 import type { BrokerGroup, SyncRule, SyncSetMember } from '../state/state.ts';
-import type { Choice } from './choice.ts';
+import type { PromotionChoice } from './choice.ts';
 import { countedMembers, type ServerRead } from './coverage.ts';
 import { declaredSlavesOf, ruleFor } from './write-rule.ts';
 
@@ -29,7 +29,7 @@ type EpochPlan = {
  */
 export function planEpoch(
   group: BrokerGroup,
-  choice: Extract<Choice, { kind: 'promote' }>,
+  choice: Extract<PromotionChoice, { kind: 'promote' }>,
   reads: readonly ServerRead[],
 ): EpochPlan {
   const siteOf = (id: ReplicaId) =>

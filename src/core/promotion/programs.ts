@@ -38,7 +38,7 @@ const receiverSchema = z.object({
   /** The reply may be the only copy of something, such as a job that was popped from a list. */
   takesData: z.boolean(),
 });
-export type Receiver = Message<typeof receiverSchema>;
+export type ReplyReceiver = Message<typeof receiverSchema>;
 
 /** A server's counters of denied commands. Redis counts them by error and by command, but not by both. */
 const denialsSchema = z.object({

@@ -18,11 +18,11 @@ import type { BrokerGroup, SyncRule, SyncSet, SyncSetMember } from '../state/sta
 import {
   type ChangeInput,
   type ChangeStep,
-  type ChangeView,
   isGone,
   isLinked,
   replicaById,
   restarted,
+  type ServerChangeView,
   stateOf,
   viewOf,
 } from './change-view.ts';
@@ -37,14 +37,14 @@ export const CATCH_UP_LAG_BYTES = 1024n * 1024n;
 
 type Outsider = { readonly id: ReplicaId; readonly report: ServerReport };
 
-const addressOf = (view: ChangeView, id: ReplicaId): string | null =>
+const addressOf = (view: ServerChangeView, id: ReplicaId): string | null =>
   replicaById(view.group, id)?.endpoints.replication ?? null;
 
 /**
  * Whether no write waits for slaves, either under the current rule or under the one that the policy requires. Before
  * slaves begin to acknowledge, every replica that is not a member must be detached from the master.
  */
-function nobodyWaits({ group, last, master }: ChangeView): boolean {
+function nobodyWaits({ group, last, master }: ServerChangeView): boolean {
   if (acknowledgingCount(last) > 0) return false;
   const { rule } = ruleOfMembers(group, master.site, last.members);
   return acknowledgingCount({ members: last.members, rule }) === 0;
@@ -54,7 +54,7 @@ function nobodyWaits({ group, last, master }: ChangeView): boolean {
  * The reachable replicas that are not in the sync set. That includes a restarted replica whose old process is still
  * listed as a member, because the write policy forbids removing it.
  */
-function outsiders(view: ChangeView): Outsider[] {
+function outsiders(view: ServerChangeView): Outsider[] {
   const { group, input, last, leaving } = view;
   const found: Outsider[] = [];
   for (const replica of group.replicas) {
@@ -70,7 +70,7 @@ function outsiders(view: ChangeView): Outsider[] {
 }
 
 /** The members from which a returning replica may catch up, those at its own site first. */
-function upstreams(view: ChangeView, outsider: Outsider): ReplicaId[] {
+function upstreams(view: ServerChangeView, outsider: Outsider): ReplicaId[] {
   const site = replicaById(view.group, outsider.id)?.site;
   return view.last.members
     .filter((member) => isLinked(view.input, member))
@@ -88,7 +88,7 @@ const followsAddress = (report: ServerReport, address: string | null): boolean =
  * Whether a returning server needs no further fencing. One that replicates from the master or a member needs none,
  * because that link can only come up with a user that pollux has created.
  */
-function isFenced(view: ChangeView, { id, report }: Outsider): boolean {
+function isFenced(view: ServerChangeView, { id, report }: Outsider): boolean {
   if (report.role === 'master') return false;
   if (view.input.progress.fenced.get(id) === report.incarnation) return true;
   // A server that is drained or being removed is fenced explicitly, because fencing also disconnects its clients and
@@ -102,7 +102,7 @@ function isFenced(view: ChangeView, { id, report }: Outsider): boolean {
   );
 }
 
-function hasCaughtUp(view: ChangeView, report: ServerReport): boolean {
+function hasCaughtUp(view: ServerChangeView, report: ServerReport): boolean {
   if (!isReceiving(report)) return false;
   return (
     report.lineage === view.epochRecord.lineage &&
@@ -110,7 +110,7 @@ function hasCaughtUp(view: ChangeView, report: ServerReport): boolean {
   );
 }
 
-function commitWith(view: ChangeView, joining: readonly Outsider[]): ChangeStep {
+function commitWith(view: ServerChangeView, joining: readonly Outsider[]): ChangeStep {
   const { group, last, master } = view;
   const incarnations = joining.map(({ id, report }) => ({ replica: id, incarnation: report.incarnation }));
   const members: SyncSetMember[] = [
@@ -133,14 +133,14 @@ function commitWith(view: ChangeView, joining: readonly Outsider[]): ChangeStep 
   };
 }
 
-const isBlocked = ({ last, kept }: ChangeView): boolean =>
+const isBlocked = ({ last, kept }: ServerChangeView): boolean =>
   kept.length > 0 || acknowledgingCount(last) > last.members.length;
 
 /**
  * Whether a server stays out of the sync set because it is drained, is being removed, or may keep the master waiting. It
  * joins only while writes are blocked without it.
  */
-function staysOut(view: ChangeView, { id, report }: Outsider): boolean {
+function staysOut(view: ServerChangeView, { id, report }: Outsider): boolean {
   if (isBlocked(view)) return false;
   if (stateOf(view.input, id).mayLag === true) return true;
   return isSetAside(view.group, { replica: id, incarnation: report.incarnation });
@@ -150,7 +150,7 @@ function staysOut(view: ChangeView, { id, report }: Outsider): boolean {
  * The replicas that join the sync set together with `outsider`. If no write waits for slaves yet, all caught-up ones
  * do, because the master will next disconnect all non-members.
  */
-function joiningWith(view: ChangeView, outsider: Outsider): Outsider[] {
+function joiningWith(view: ServerChangeView, outsider: Outsider): Outsider[] {
   if (!nobodyWaits(view)) return [outsider];
   return outsiders(view).filter(
     (one) => isFenced(view, one) && hasCaughtUp(view, one.report) && !staysOut(view, one),
@@ -158,7 +158,7 @@ function joiningWith(view: ChangeView, outsider: Outsider): Outsider[] {
 }
 
 /** The replicas that catch up from this member, including `joining`. They must all keep their replication users there. */
-function chainedBelow(view: ChangeView, upstream: ReplicaId, joining: ReplicaId): ReplicaId[] {
+function chainedBelow(view: ServerChangeView, upstream: ReplicaId, joining: ReplicaId): ReplicaId[] {
   const address = addressOf(view, upstream);
   const others = outsiders(view)
     .filter((other) => other.id !== joining && isFenced(view, other) && followsAddress(other.report, address))
@@ -172,18 +172,18 @@ const isWaiting = ({ follows }: ServerReport): boolean => follows?.linkUp === fa
  * Whether the replica's link to the master has been down for long, for example because it was attached by hand without
  * its user. Attaching it again repairs that.
  */
-const isWaitingLong = (view: ChangeView, { id, report }: Outsider): boolean =>
+const isWaitingLong = (view: ServerChangeView, { id, report }: Outsider): boolean =>
   isWaiting(report) && stateOf(view.input, id).awayForMs >= view.input.removeAfterMs;
 
 /**
  * Whether the upstream member does not admit this replica. Each grant replaces the list of admitted slaves, so a grant
  * for another replica may have dropped this one before it was seen to follow.
  */
-function isShutOut(view: ChangeView, upstream: ReplicaId, { id, report }: Outsider): boolean {
+function isShutOut(view: ServerChangeView, upstream: ReplicaId, { id, report }: Outsider): boolean {
   return isWaiting(report) && view.input.progress.chained.get(upstream)?.includes(id) !== true;
 }
 
-function stepFor(view: ChangeView, outsider: Outsider): ChangeStep | null {
+function stepFor(view: ServerChangeView, outsider: Outsider): ChangeStep | null {
   const { id, report } = outsider;
   const { incarnation } = report;
   const { notNow } = view.input.progress;
@@ -214,7 +214,7 @@ function stepFor(view: ChangeView, outsider: Outsider): ChangeStep | null {
  * The non-members that may replicate from the master directly. That is allowed only while no write waits for slaves,
  * because WAIT would count them.
  */
-function attachedOutsiders(view: ChangeView): ReplicaId[] {
+function attachedOutsiders(view: ServerChangeView): ReplicaId[] {
   if (!nobodyWaits(view)) return [];
   return outsiders(view)
     .filter((outsider) => isFenced(view, outsider))
@@ -224,7 +224,7 @@ function attachedOutsiders(view: ChangeView): ReplicaId[] {
 /**
  * The next step for the first returning replica that needs one; null if all are just catching up, or none is returning.
  */
-function returningStep(view: ChangeView): ChangeStep | null {
+function returningStep(view: ServerChangeView): ChangeStep | null {
   for (const outsider of outsiders(view)) {
     const step = stepFor(view, outsider);
     if (step !== null) return step;
@@ -282,14 +282,14 @@ const sameIds = (one: readonly ReplicaId[], other: readonly ReplicaId[]): boolea
 const sameRule = (one: SyncRule, other: SyncRule): boolean =>
   one.kind === 'anyOf' && other.kind === 'anyOf' ? one.k === other.k : one.kind === other.kind;
 
-const staying = (view: ChangeView): SyncSetMember[] =>
+const staying = (view: ServerChangeView): SyncSetMember[] =>
   view.last.members.filter((member) => !view.leaving.some((other) => other.replica === member.replica));
 
 /**
  * Brings the master's replication users, producers and `min-replicas-to-write` up to date. This disconnects leaving
  * members before their removal.
  */
-function grantStep(view: ChangeView): ChangeStep | null {
+function grantStep(view: ServerChangeView): ChangeStep | null {
   const { granted } = view.input.progress;
   const inbound = [...staying(view).map((member) => member.replica), ...attachedOutsiders(view)].filter(
     (id, index, all) => all.indexOf(id) === index,
@@ -313,7 +313,7 @@ function grantStep(view: ChangeView): ChangeStep | null {
  * until then the higher value would refuse every write. So the master raises it only after a `WAIT` of at most 300 ms.
  */
 function raisesFenceForJoiner(
-  { input }: ChangeView,
+  { input }: ServerChangeView,
   { inbound, timeFence }: Extract<ChangeStep, { kind: 'grant' }>,
 ): boolean {
   const { granted } = input.progress;
@@ -328,7 +328,7 @@ function raisesFenceForJoiner(
  * Once the joining slave was told to attach, repeats the `grant` step, so that the master also confirms the raised
  * `min-replicas-to-write`.
  */
-function confirmFenceStep({ input }: ChangeView): ChangeStep | null {
+function confirmFenceStep({ input }: ServerChangeView): ChangeStep | null {
   const { granted } = input.progress;
   if (granted?.awaitsJoiner !== true) return null;
   const { version, inbound, timeFence } = granted;
@@ -339,7 +339,7 @@ function confirmFenceStep({ input }: ChangeView): ChangeStep | null {
  * The offset that a member must reach to be caught up: older sync sets may have acknowledged writes up to it. Null
  * while producers may still use one of those sets.
  */
-function markOf(view: ChangeView): bigint | null {
+function markOf(view: ServerChangeView): bigint | null {
   const older = view.group.syncSets.slice(0, -1);
   if (older.every((set) => set.epoch < view.last.epoch)) return view.epochRecord.cut;
   const { granted } = view.input.progress;
@@ -350,7 +350,7 @@ function markOf(view: ChangeView): bigint | null {
  * Marks members that have caught up. That is done even if no older sync set is waiting to be dropped, because clients
  * that read from slaves use `caughtUp`.
  */
-function markStep(view: ChangeView): ChangeStep | null {
+function markStep(view: ServerChangeView): ChangeStep | null {
   const mark = markOf(view);
   if (mark === null) return null;
   const replicas = view.last.members
@@ -363,13 +363,13 @@ function markStep(view: ChangeView): ChangeStep | null {
   return replicas.length === 0 ? null : { kind: 'markCaughtUp', version: view.last.version, replicas };
 }
 
-function settleStep(view: ChangeView): ChangeStep | null {
+function settleStep(view: ServerChangeView): ChangeStep | null {
   const switched = view.input.progress.granted?.version === view.last.version;
   const keepFrom = settledFrom(view.group, switched, (member) => isGone(view, member));
   return keepFrom === null ? null : { kind: 'settle', keepFrom };
 }
 
-function attachStep(view: ChangeView): ChangeStep | null {
+function attachStep(view: ServerChangeView): ChangeStep | null {
   for (const member of staying(view)) {
     const { report, reachable } = stateOf(view.input, member.replica);
     if (!reachable || report === null || report.loading || restarted(view.input, member)) continue;
@@ -384,7 +384,7 @@ function attachStep(view: ChangeView): ChangeStep | null {
  * Whether the member, with its recorded run id, is set to follow the master, but has its link down and no resync
  * running.
  */
-function followsWithoutEffect(view: ChangeView, member: SyncSetMember): boolean {
+function followsWithoutEffect(view: ServerChangeView, member: SyncSetMember): boolean {
   const { report, reachable } = stateOf(view.input, member.replica);
   const follows = report?.follows ?? null;
   if (!reachable || follows === null || follows.linkUp || follows.syncing) return false;
@@ -393,7 +393,7 @@ function followsWithoutEffect(view: ChangeView, member: SyncSetMember): boolean 
 }
 
 function commitOf(
-  view: ChangeView,
+  view: ServerChangeView,
   change: 'remove' | 'rule',
   members: readonly SyncSetMember[],
   detail: string,
@@ -411,7 +411,7 @@ function commitOf(
   };
 }
 
-function removeStep(view: ChangeView): ChangeStep | null {
+function removeStep(view: ServerChangeView): ChangeStep | null {
   if (view.leaving.length === 0 || !view.roomForChange) return null;
   const ids = view.leaving.map((member) => member.replica).join(', ');
   const areLagging = view.leaving.every(({ replica }) => stateOf(view.input, replica).isLagging === true);
@@ -424,7 +424,7 @@ function removeStep(view: ChangeView): ChangeStep | null {
  * Marks members that are drained or being removed as leaving. They may leave if the remaining ones can acknowledge
  * writes at once, and only while no older sync set is in force.
  */
-function markLeavingStep({ group, input, last, master }: ChangeView): ChangeStep | null {
+function markLeavingStep({ group, input, last, master }: ServerChangeView): ChangeStep | null {
   if (group.syncSets.length > 1) return null;
   let rest = last.members;
   for (const member of last.members) {
@@ -447,7 +447,7 @@ function markLeavingStep({ group, input, last, master }: ChangeView): ChangeStep
   };
 }
 
-function ruleStep(view: ChangeView): ChangeStep | null {
+function ruleStep(view: ServerChangeView): ChangeStep | null {
   const { group, last, master } = view;
   const wanted = ruleOfMembers(group, master.site, last.members);
   if (!view.roomForChange || (sameRule(wanted.rule, last.rule) && wanted.degraded === last.degraded))

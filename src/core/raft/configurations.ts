@@ -4,12 +4,12 @@
  * the old voters shares a node with every majority of the new ones.
  */
 import type { NodeName } from '../primitives/identifiers.ts';
-import type { Configuration, RaftEntry, RaftOptions } from './types.ts';
+import type { RaftConfiguration, RaftEntry, RaftOptions } from './types.ts';
 
-type Logged = Configuration & { readonly index: number };
+type Logged = RaftConfiguration & { readonly index: number };
 
 /** Whether the two configurations differ in at most one voter. */
-export function isSingleChange(before: Configuration, after: Configuration): boolean {
+export function isSingleChange(before: RaftConfiguration, after: RaftConfiguration): boolean {
   const missingIn = (voters: readonly NodeName[]) => (node: NodeName) => !voters.includes(node);
   const added = after.voters.filter(missingIn(before.voters));
   return added.length + before.voters.filter(missingIn(after.voters)).length <= 1;
@@ -34,7 +34,7 @@ export class Configurations {
   }
 
   /** The configuration that the entry would bring into force at the end of this log, if any. */
-  in(entry: RaftEntry): Configuration | null {
+  in(entry: RaftEntry): RaftConfiguration | null {
     if (entry.kind === 'empty') return null;
     return this.#read(entry, this.#isBaseProvisional && this.#logged.length === 0);
   }
@@ -58,7 +58,7 @@ export class Configurations {
   }
 
   /** The leader's snapshot has replaced the whole log. Null: the snapshot precedes the first configuration. */
-  restored(configuration: Configuration | null): void {
+  restored(configuration: RaftConfiguration | null): void {
     this.#logged = [];
     if (configuration === null) return;
     this.#base = { ...configuration, index: 0 };

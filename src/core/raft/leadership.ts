@@ -6,7 +6,7 @@ import { assert, must } from '../primitives/assert.ts';
 import type { NodeName } from '../primitives/identifiers.ts';
 import { isSingleChange } from './configurations.ts';
 import type { NodeState } from './node-state.ts';
-import type { Progress } from './progress.ts';
+import type { FollowerProgress } from './progress.ts';
 import { ReadQueue } from './read-queue.ts';
 import { Replication } from './replication.ts';
 import type { RaftMessage, RaftSnapshot } from './types.ts';
@@ -251,7 +251,7 @@ export class Leadership {
     return progress !== undefined && this.#isFollowing(progress) && this.#state.voters.includes(peer);
   }
 
-  #isFollowing(progress: Progress): boolean {
+  #isFollowing(progress: FollowerProgress): boolean {
     return progress.phase === 'replicate' && this.#replication.isHeard(progress);
   }
 

@@ -21,7 +21,7 @@ export type SnapshotTransfer = {
   chunkSentMs: number;
 };
 
-export class Progress {
+export class FollowerProgress {
   readonly inFlight: InFlight;
   matchIndex = 0;
   /**

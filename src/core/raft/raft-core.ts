@@ -17,7 +17,7 @@ import { RELEASED_BYTES } from './replication.ts';
 import type {
   Acknowledged,
   Ahead,
-  Configuration,
+  RaftConfiguration,
   RaftEntry,
   RaftEnvelope,
   RaftMessage,
@@ -67,7 +67,7 @@ export type RaftCore = {
    */
   reconfigure(command: Uint8Array, nowMs: number): number | null;
   /** Must follow each `Acknowledged.snapshotToRestore`, with the configuration in that snapshot, if it has one. */
-  restoreConfiguration(configuration: Configuration | null): void;
+  restoreConfiguration(configuration: RaftConfiguration | null): void;
   /** On a leader, the voters and learners that answer it and whose logs match its own. */
   following(): readonly NodeName[];
   /**
@@ -253,7 +253,7 @@ class Consensus implements RaftCore {
     return this.#leadership?.reconfigure(command) ?? null;
   }
 
-  restoreConfiguration(configuration: Configuration | null): void {
+  restoreConfiguration(configuration: RaftConfiguration | null): void {
     this.#state.configurations.restored(configuration);
   }
 

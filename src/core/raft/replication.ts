@@ -5,7 +5,7 @@
  */
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { NodeState } from './node-state.ts';
-import { Progress, type SnapshotTransfer } from './progress.ts';
+import { FollowerProgress, type SnapshotTransfer } from './progress.ts';
 import { reachedByMajority } from './quorum.ts';
 import type { RaftEntry, RaftMessage } from './types.ts';
 import { NO_ROUND } from './types.ts';
@@ -20,7 +20,7 @@ export const RELEASED_BYTES = new Uint8Array(0);
 
 export class Replication {
   readonly #state: NodeState;
-  readonly #progress = new Map<NodeName, Progress>();
+  readonly #progress = new Map<NodeName, FollowerProgress>();
   readonly #matchIndex = new Map<NodeName, number>();
   readonly #regressed = new Set<NodeName>();
   /** Rounds up to this number belong to earlier terms, so replies to them are ignored. */
@@ -55,13 +55,13 @@ export class Replication {
     }
     for (const peer of peers) {
       if (this.#progress.has(peer)) continue;
-      this.#progress.set(peer, new Progress(log.lastIndex + 1, nowMs, limits));
+      this.#progress.set(peer, new FollowerProgress(log.lastIndex + 1, nowMs, limits));
       this.#matchIndex.set(peer, 0);
     }
   }
 
   /** The voters and learners to which this leader replicates, with their progress. */
-  get followers(): ReadonlyMap<NodeName, Progress> {
+  get followers(): ReadonlyMap<NodeName, FollowerProgress> {
     return this.#progress;
   }
 
@@ -84,12 +84,12 @@ export class Replication {
     const known = this.#progress.get(peer);
     if (known === undefined) return;
     const { log, limits } = this.#state;
-    this.#progress.set(peer, new Progress(log.lastIndex + 1, known.heardMs, limits));
+    this.#progress.set(peer, new FollowerProgress(log.lastIndex + 1, known.heardMs, limits));
     this.#matchIndex.set(peer, 0);
     this.#regressed.delete(peer);
   }
 
-  progressOf(peer: NodeName): Progress | undefined {
+  progressOf(peer: NodeName): FollowerProgress | undefined {
     return this.#progress.get(peer);
   }
 
@@ -157,7 +157,7 @@ export class Replication {
     return this.#reachedByVoters(1, (progress) => Number(this.isHeard(progress))) === 1;
   }
 
-  isHeard(progress: Progress): boolean {
+  isHeard(progress: FollowerProgress): boolean {
     return this.#state.nowMs - progress.heardMs < this.#state.options.electionTimeoutMs;
   }
 
@@ -171,7 +171,7 @@ export class Replication {
   }
 
   /** The greatest value that a majority of the voters has reached. A leader is always one of its own voters. */
-  #reachedByVoters(own: number, reachedBy: (progress: Progress) => number): number {
+  #reachedByVoters(own: number, reachedBy: (progress: FollowerProgress) => number): number {
     const { voters } = this.#state;
     this.#scratch.length = 0;
     this.#scratch.push(own);
@@ -180,7 +180,7 @@ export class Replication {
     return reachedByMajority(this.#scratch);
   }
 
-  #heard(from: NodeName, round: number): Progress | undefined {
+  #heard(from: NodeName, round: number): FollowerProgress | undefined {
     const progress = this.#progress.get(from);
     const { rounds } = this.#state;
     if (progress === undefined || round <= this.#roundsBefore || round > rounds.current) return undefined;
@@ -189,7 +189,7 @@ export class Replication {
     return progress;
   }
 
-  #accepted(from: NodeName, progress: Progress, matchIndex: number): void {
+  #accepted(from: NodeName, progress: FollowerProgress, matchIndex: number): void {
     const { log } = this.#state;
     // Ignore an index beyond this log: it cannot be a reply to this leader's appends.
     if (matchIndex > log.lastIndex) return;
@@ -201,7 +201,7 @@ export class Replication {
   }
 
   /** The index that the follower must reach before it can be served from the log again. */
-  #snapshotSpares(progress: Progress): number {
+  #snapshotSpares(progress: FollowerProgress): number {
     const sent = progress.transfer?.snapshot.index ?? 0;
     return Math.min(sent, this.#state.log.baseIndex);
   }
@@ -213,14 +213,14 @@ export class Replication {
    * them.
    */
   #isRegression(
-    { matchIndex, matchedInRound }: Progress,
+    { matchIndex, matchedInRound }: FollowerProgress,
     round: number,
     { rejectedIndex, hintIndex }: Rejection,
   ): boolean {
     return round > matchedInRound && Math.min(rejectedIndex - 1, hintIndex) < matchIndex;
   }
 
-  #rejected(progress: Progress, { rejectedIndex, hintIndex, hintTerm }: Rejection): void {
+  #rejected(progress: FollowerProgress, { rejectedIndex, hintIndex, hintTerm }: Rejection): void {
     const { log } = this.#state;
     if (progress.phase === 'replicate' && rejectedIndex > progress.matchIndex) {
       progress.probeFrom(progress.matchIndex + 1);
@@ -230,7 +230,7 @@ export class Replication {
     }
   }
 
-  #probe(peer: NodeName, progress: Progress, isBroadcast: boolean): void {
+  #probe(peer: NodeName, progress: FollowerProgress, isBroadcast: boolean): void {
     const previousTerm = this.#state.log.termAt(progress.nextIndex - 1);
     if (previousTerm === null) {
       this.#beginSnapshot(peer, progress, isBroadcast);
@@ -244,7 +244,7 @@ export class Replication {
     }
   }
 
-  #replicate(peer: NodeName, progress: Progress, isBroadcast: boolean): void {
+  #replicate(peer: NodeName, progress: FollowerProgress, isBroadcast: boolean): void {
     const { log, commitIndex } = this.#state;
     if (log.termAt(progress.nextIndex - 1) === null) {
       this.#beginSnapshot(peer, progress, isBroadcast);
@@ -267,7 +267,7 @@ export class Replication {
     this.#append(peer, progress, log.termAt(progress.nextIndex - 1) ?? 0, NO_ENTRIES, round);
   }
 
-  #beginSnapshot(peer: NodeName, progress: Progress, isBroadcast: boolean): void {
+  #beginSnapshot(peer: NodeName, progress: FollowerProgress, isBroadcast: boolean): void {
     const { snapshot } = this.#state;
     // The follower needs compacted entries, so send the snapshot, but only if the follower is answering.
     if (snapshot !== null && snapshot.data !== RELEASED_BYTES && this.isHeard(progress))
@@ -275,7 +275,7 @@ export class Replication {
     this.#sendChunk(peer, progress, isBroadcast);
   }
 
-  #sendChunk(peer: NodeName, progress: Progress, isBroadcast: boolean): void {
+  #sendChunk(peer: NodeName, progress: FollowerProgress, isBroadcast: boolean): void {
     const { transfer } = progress;
     if (transfer !== null && this.#isChunkDue(progress, transfer)) {
       const { index, term, data } = transfer.snapshot;
@@ -296,7 +296,7 @@ export class Replication {
     } else if (isBroadcast) this.#signOfLife(peer);
   }
 
-  #isChunkDue(progress: Progress, transfer: SnapshotTransfer): boolean {
+  #isChunkDue(progress: FollowerProgress, transfer: SnapshotTransfer): boolean {
     if (transfer.chunkRound === 0) return true;
     const { electionTimeoutMs } = this.#state.options;
     return this.isHeard(progress) && this.#state.nowMs - transfer.chunkSentMs >= electionTimeoutMs;
@@ -317,7 +317,7 @@ export class Replication {
 
   #append(
     peer: NodeName,
-    progress: Progress,
+    progress: FollowerProgress,
     previousTerm: number,
     entries: readonly RaftEntry[],
     round: number = this.#round(),

@@ -161,7 +161,7 @@ export type RaftStatus = {
   readonly hasCommittedInTerm: boolean;
   readonly matchIndex: ReadonlyMap<NodeName, number>;
   /** The configuration in force, which may not be committed yet. `index` is 0 if it precedes the log. */
-  readonly configuration: Configuration & { readonly index: number };
+  readonly configuration: RaftConfiguration & { readonly index: number };
 };
 
 /** The limits of `primitives/limits.ts` that apply to Raft. */
@@ -182,7 +182,10 @@ export type RaftLimits = {
 };
 
 /** A learner receives the log, but counts for no majority and never campaigns (thesis §4.2.1). */
-export type Configuration = { readonly voters: readonly NodeName[]; readonly learners: readonly NodeName[] };
+export type RaftConfiguration = {
+  readonly voters: readonly NodeName[];
+  readonly learners: readonly NodeName[];
+};
 
 export type RaftOptions = {
   readonly self: NodeName;
@@ -192,7 +195,7 @@ export type RaftOptions = {
   /** True if `voters` only serve to elect the leader that writes the first configuration into the log. */
   readonly isProvisional?: boolean;
   /** Reads the configuration that a command brings into force, if any. `isFirst`: the log has named none before. */
-  readonly configurationIn?: (entry: RaftEntry, isFirst: boolean) => Configuration | null;
+  readonly configurationIn?: (entry: RaftEntry, isFirst: boolean) => RaftConfiguration | null;
   /**
    * The committed entry that admitted this node with an empty log. The node treats it as the least that it holds: it
    * follows no earlier term, votes only for a log that covers the entry, and does not campaign before its own log does.

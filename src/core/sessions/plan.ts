@@ -12,7 +12,7 @@ import { termsOf } from '../state/tier/consumer-groups.ts';
 import { ALLOCATION_RULE, type Queue, queueKey, queuesIn } from '../streams/session-messages.ts';
 import { SESSION_LIMITS } from './limits.ts';
 import { pollerId } from './pollers.ts';
-import { type Member, rebalance } from './rebalance.ts';
+import { type RebalanceMember, rebalance } from './rebalance.ts';
 
 /** The change of members to preview. `contract/sessions.ts` explains the fields of this type and of `StreamPlan`. */
 type Change = {
@@ -33,7 +33,7 @@ type StreamPlan = {
   readonly idcsWithoutConsumers: readonly string[];
 };
 
-type Named = Member & ListedMember;
+type Named = RebalanceMember & ListedMember;
 
 /**
  * Previews a topic's assignment before and after the change. `clients` are those of the consumer group. The generator
@@ -75,7 +75,7 @@ export function* planStreams(
       isMoved: isMoved(key),
     };
   });
-  const reads = ({ topics }: Member): boolean => topics.includes(topic.name);
+  const reads = ({ topics }: RebalanceMember): boolean => topics.includes(topic.name);
   const count = (share: readonly Queue[] | undefined): number | null =>
     share?.filter((queue) => queue.topic === topic.name).length ?? null;
   const served = new Set(after.filter(reads).map(({ idc }) => idc));

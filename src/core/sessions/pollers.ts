@@ -10,7 +10,7 @@ import { pauseMs } from '../primitives/instant.ts';
 import { pushTo } from '../routing/allocate.ts';
 import { type Queue, queueKey, setsOf } from '../streams/session-messages.ts';
 import { POLL_LIMITS } from './limits.ts';
-import type { Member } from './rebalance.ts';
+import type { RebalanceMember } from './rebalance.ts';
 
 export type PolledList = {
   readonly members: readonly ListedMember[];
@@ -71,7 +71,7 @@ export class Pollers {
     return this.running().length === 0 && this.granted(nowMs).size === 0;
   }
 
-  asMember({ member, idc }: ListedMember): Member {
+  asMember({ member, idc }: ListedMember): RebalanceMember {
     const previous = setsOf(this.#wanted.get(member) ?? []);
     return {
       id: pollerId(this.topic, member),

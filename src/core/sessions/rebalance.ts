@@ -17,7 +17,7 @@ import {
 } from '../streams/session-messages.ts';
 import { SESSION_LIMITS } from './limits.ts';
 
-export type Member = {
+export type RebalanceMember = {
   /** The member's id, unique in the consumer group. It breaks ties. */
   readonly id: string;
   readonly idc: string | null;
@@ -28,7 +28,7 @@ export type Member = {
   readonly previous: readonly QueueSet[];
 };
 
-type Assignee = { readonly member: Member; readonly position: number; load: number };
+type Assignee = { readonly member: RebalanceMember; readonly position: number; load: number };
 
 type QueueSlot = AllocatableQueue & {
   readonly topic: string;
@@ -59,7 +59,7 @@ export type Rebalance = {
 export function rebalance(
   state: MetadataState,
   cluster: ClusterName,
-  members: readonly Member[],
+  members: readonly RebalanceMember[],
   excluded: ReadonlySet<string> = new Set(),
 ): Rebalance {
   const { subscribers, previous, subscriptions } = indexMembers(members);
@@ -104,7 +104,7 @@ export function rebalance(
   };
 }
 
-function indexMembers(members: readonly Member[]) {
+function indexMembers(members: readonly RebalanceMember[]) {
   const assignees = members.map((member, position): Assignee => ({ member, position, load: 0 }));
   const previous = new Map<string, Assignee>();
   for (const one of assignees) {

@@ -24,7 +24,7 @@ import {
 } from '../streams/session-messages.ts';
 import { SESSION_LIMITS } from './limits.ts';
 import type { PolledList, Pollers } from './pollers.ts';
-import { type Member, type Rebalance, rebalance } from './rebalance.ts';
+import { type Rebalance, type RebalanceMember, rebalance } from './rebalance.ts';
 
 /** A consumer with a session. */
 export type Enrolled = {
@@ -107,7 +107,7 @@ export class Roster {
 
   rebalance(nowMs: number): Rebalance {
     if (this.#isInherited) this.#inherit(nowMs);
-    const members: Member[] = [...this.pollers.values()].flatMap((pollers) =>
+    const members: RebalanceMember[] = [...this.pollers.values()].flatMap((pollers) =>
       this.#active(pollers, pollers.running()).map((listed) => pollers.asMember(listed)),
     );
     for (const [id, { report, wanted, passedOverUntilMs }] of this.enrolled) {
@@ -388,7 +388,7 @@ const UNREPORTED = { session: null, application: null, version: null, measures: 
 const rebalanceInputOf = ({ member, idc, allocationRule, isLeaving, topics }: Enrolled['report']): string =>
   `${member} ${idc} ${allocationRule} ${isLeaving} ${topics.join()}`;
 
-function unsharedTopic(members: readonly Member[]): string | undefined {
+function unsharedTopic(members: readonly RebalanceMember[]): string | undefined {
   const subscribers = new Map<string, number>();
   for (const { topics } of members)
     for (const topic of topics) subscribers.set(topic, (subscribers.get(topic) ?? 0) + 1);

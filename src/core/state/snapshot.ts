@@ -18,7 +18,7 @@ import {
   type MetadataState,
   type MutableMetadata,
 } from './state.ts';
-import type { Pieces } from './state-field.ts';
+import type { JsonPieces } from './state-field.ts';
 
 /**
  * The first byte of a snapshot. It differs once the feature level is raised, so that the first release reports
@@ -33,7 +33,7 @@ const fieldNameSchema = z.string();
  * The snapshot's text in pieces. Fields above the current feature level are left out, so that a node can still be
  * rolled back to the older release.
  */
-function* piecesOf(state: MetadataState): Pieces {
+function* piecesOf(state: MetadataState): JsonPieces {
   const known = FIELD_NAMES.filter((name) => (fieldNamed(name).level ?? 0) <= state.featureLevel);
   // All fields are captured before the first pause.
   const captured = known.map((name) => ({ name, pieces: fieldNamed(name).write(state[name]) }));

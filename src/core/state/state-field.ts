@@ -10,14 +10,14 @@ import type { Replicated } from './state-parts.ts';
 import { canonicalJson, jsonBytes } from './tagged-json.ts';
 
 /** JSON text in pieces. A number in place of text reports work that wrote nothing, so that the caller can pause. */
-export type Pieces = Iterable<string | number>;
+export type JsonPieces = Iterable<string | number>;
 
 /** Reference counts of the shared values that a snapshot stores only once. */
 export type References = Map<string, number>;
 
 type Encoding<Held> = {
   /** Writes the value as it is at this call, however it changes while the pieces are taken. */
-  write(held: Held): Pieces;
+  write(held: Held): JsonPieces;
   read(cursor: JsonCursor): Steps<Held>;
   /**
    * Yields numbers that add up to the size of `after` minus the size of `before`; undefined has size 0. A size is
@@ -58,7 +58,7 @@ export function* readValue<Value>(cursor: JsonCursor, schema: z.ZodType<Value>):
 }
 
 /** Writes an array with one member for each key, in the order of the keys. */
-export function* writeByKey(keys: readonly string[], memberAt: (position: number) => Pieces): Pieces {
+export function* writeByKey(keys: readonly string[], memberAt: (position: number) => JsonPieces): JsonPieces {
   let opening = '[';
   for (const position of yield* sortedPositions(keys)) {
     yield opening;
@@ -71,8 +71,8 @@ export function* writeByKey(keys: readonly string[], memberAt: (position: number
 /** Writes a map as it is at this call. A shallow copy is enough, because values are never mutated. */
 function writeMap<Key extends string, Value>(
   map: ReadonlyMap<Key, Value>,
-  member: (key: Key, value: Value) => Pieces,
-): Pieces {
+  member: (key: Key, value: Value) => JsonPieces,
+): JsonPieces {
   const keys = [...map.keys()];
   const values = [...map.values()];
   return writeByKey(keys, (position) => member(keys[position] as Key, values[position] as Value));

@@ -235,7 +235,7 @@ export const CAPABILITIES: Replicated<typeof capabilitiesSchema> = {
 };
 
 export const brokerKindSchema = z.enum(['redis', 'http']);
-export type BrokerKind = Replicated<typeof brokerKindSchema>;
+export type BrokerGroupKind = Replicated<typeof brokerKindSchema>;
 
 export type WritePolicy = GroupSettings['policy'];
 
@@ -373,7 +373,7 @@ export const readerSchema = z.strictObject({
   /** A replica's master and replication login before pollux repointed it. */
   sealedOrigin: z.string().max(LIMITS.sealedReaderCharacters).nullable(),
 });
-export type Reader = Replicated<typeof readerSchema>;
+export type DeclaredReader = Replicated<typeof readerSchema>;
 
 const brokerGroupSchema = z.strictObject({
   key: groupKeySchema,
@@ -433,7 +433,7 @@ const releaseSchema = z.strictObject({
   logins: z.array(sealedLoginSchema).nullable(),
   givenBack: z.array(z.strictObject({ replica: replicaIdSchema, notes: z.array(detailSchema) })),
 });
-export type Release = Replicated<typeof releaseSchema>;
+export type GroupRelease = Replicated<typeof releaseSchema>;
 
 // Topics and consumer groups.
 

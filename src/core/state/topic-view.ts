@@ -47,7 +47,7 @@ export type TopicState = Pick<
  */
 export type ChangeProcedure = 'streams' | 'rocketmq' | 'move';
 
-export type ChangeView = {
+export type QueueChangeView = {
   /** The key of the topic. */
   readonly key: string;
   readonly procedure: ChangeProcedure;
@@ -77,7 +77,7 @@ export type TopicView = {
   readonly layout: readonly QueueCounts[];
   /** Where messages of the topic are now. While the queues are being changed, these are the old and the new places. */
   readonly places: readonly TopicPlace[];
-  readonly change: ChangeView | null;
+  readonly change: QueueChangeView | null;
   readonly writeStop: { readonly untilWallMs: number; readonly by: string } | undefined;
   readonly owner: string;
   readonly labels: Readonly<Record<string, string>>;
@@ -101,7 +101,7 @@ export function placeOn(state: TopicState, { cluster, name }: Topic, key: GroupK
 const withNames = (queues: Topic['queues']): QueueCounts[] =>
   queues.map((one) => ({ ...one, group: keyParts(one.group).group }));
 
-export function changeOfTopic(state: TopicState, topic: Topic): ChangeView | null {
+export function changeOfTopic(state: TopicState, topic: Topic): QueueChangeView | null {
   const { cluster, name, queues, change } = topic;
   if (change === undefined) return null;
   const { from, to, phase, sinceIndex, abort, isUnsafe = false } = change;
@@ -125,7 +125,7 @@ export const changeOfRocketmqTopic = ({
   phase,
   sinceIndex,
   isReturning,
-}: RocketmqQueueChange): ChangeView => ({
+}: RocketmqQueueChange): QueueChangeView => ({
   key: name,
   procedure: 'rocketmq',
   from,

@@ -12,7 +12,7 @@ export const MASTER_CLOCK_LIMITS = {
   /** The most periods of a slow clock that the record keeps. Beyond this, the two oldest are merged. */
   lags: 16,
   /**
-   * Old records of a Stream's last id (`Sightings`) are thinned out, so an age computed from them may be too low by up
+   * Old records of a Stream's last id (`StreamSightings`) are thinned out, so an age computed from them may be too low by up
    * to this fraction.
    */
   sightingErrorShare: 1 / 16,
@@ -69,7 +69,7 @@ export function recordAfter(
  * A sighting records the Stream's last id at a given time, which proves a minimum age for all entries up to
  * that id. Oldest first.
  */
-export type Sightings = readonly { readonly id: string; readonly atMs: number }[];
+export type StreamSightings = readonly { readonly id: string; readonly atMs: number }[];
 
 /**
  * Whether the timestamp in an entry id lies in the future. Such an id says nothing about the age of its entry, or of
@@ -82,14 +82,18 @@ export const isFromFuture = ({ nowMs, offsetMs }: MasterTime, id: string): boole
  * Adds a record of the Stream's last id, and thins out old ones. Returns the same list if no new record is due.
  * `keepMs` is the shortest age that will be asked for.
  */
-export function withSighting(sightings: Sightings, seen: Sightings[number], keepMs: number): Sightings {
+export function withSighting(
+  sightings: StreamSightings,
+  seen: StreamSightings[number],
+  keepMs: number,
+): StreamSightings {
   const { sightingErrorShare: share, sightingPauseMs } = MASTER_CLOCK_LIMITS;
   const last = sightings.at(-1);
   // Ids never decrease, so a higher id in the list belongs to a deleted Stream of the same name.
   if (last === undefined || isLater(last.id, seen.id)) return [seen];
   const pauseMs = Math.min(sightingPauseMs.longest, Math.max(sightingPauseMs.shortest, keepMs * share));
   if (last.id === seen.id || seen.atMs - last.atMs < pauseMs) return sightings;
-  const kept: Sightings[number][] = [];
+  const kept: StreamSightings[number][] = [];
   for (const [at, one] of sightings.entries()) {
     const nextMs = (sightings[at + 1] ?? seen).atMs;
     if (nextMs - (kept.at(-1)?.atMs ?? -Infinity) > (seen.atMs - nextMs) * share) kept.push(one);
@@ -98,7 +102,7 @@ export function withSighting(sightings: Sightings, seen: Sightings[number], keep
 }
 
 /** A lower bound for the age of the entry. */
-export function ageOf(time: MasterTime, sightings: Sightings, id: string): number {
+export function ageOf(time: MasterTime, sightings: StreamSightings, id: string): number {
   const idMs = Number.parseInt(id, 10);
   const byIdMs = Math.max(
     idMs - Math.min(0, time.offsetMs),
@@ -109,7 +113,7 @@ export function ageOf(time: MasterTime, sightings: Sightings, id: string): numbe
 }
 
 /** An entry id below which all entries are at least `ageMs` old. */
-export function idAtAge(time: MasterTime, sightings: Sightings, ageMs: number): string {
+export function idAtAge(time: MasterTime, sightings: StreamSightings, ageMs: number): string {
   if (ageMs === 0) return HIGHEST_ENTRY_ID;
   const limitMs = time.nowMs - ageMs;
   const lags = time.lags.filter(({ untilMs }) => untilMs > limitMs).map(({ behindMs }) => behindMs);

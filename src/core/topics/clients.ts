@@ -6,7 +6,7 @@ import { assignByIdc, type RocketmqQueue } from '../routing/library-assignment.t
 import { RETRY_PREFIX } from '../state/rocketmq/topic-queries.ts';
 import { markOf } from '../streams/client-ids.ts';
 import { ALLOCATION_RULE, type QueueSet } from '../streams/session-messages.ts';
-import { type Declaration, type JoinedGroup, joinGroups, type Member } from './consumer-groups.ts';
+import { type Declaration, type JoinedGroup, type JoinedMember, joinGroups } from './consumer-groups.ts';
 import { GOVERNANCE_LIMITS } from './limits.ts';
 import type { Aged, SetSample } from './samples.ts';
 
@@ -53,7 +53,7 @@ function consumerRows(group: JoinedGroup): ClientRow[] {
   const assignment = assignmentOf(group);
   const isStoppedByBrokers = group.parts.every(({ mayConsume }) => !mayConsume);
   const subscribed = [...new Set(group.parts.flatMap((part) => part.subscribed))];
-  const rowOf = ({ clientId, idc, version, report, ageMs, isPaused: isNamed }: Member): ClientRow => {
+  const rowOf = ({ clientId, idc, version, report, ageMs, isPaused: isNamed }: JoinedMember): ClientRow => {
     const usesLibrary = markOf(clientId) !== null;
     const held = (report?.held ?? []).filter(({ topic }) => isOwnTopic(topic));
     // A member counts as paused only if the brokers enforce the pause, or the member uses pollux's Java library and so

@@ -15,7 +15,7 @@ import { byText, firstNames, sum } from '../primitives/lists.ts';
 import { visibleText } from '../primitives/visible-text.ts';
 import { pushTo } from '../routing/allocate.ts';
 import { RETRY_PREFIX } from '../state/rocketmq/topic-queries.ts';
-import type { GroupPart, JoinedGroup, Member } from './consumer-groups.ts';
+import type { GroupPart, JoinedGroup, JoinedMember } from './consumer-groups.ts';
 import { TAKEOVER_TEXTS } from './flows/lost-idcs.ts';
 import { GOVERNANCE_LIMITS } from './limits.ts';
 import type { SampledQueue } from './samples.ts';
@@ -63,7 +63,7 @@ function noReaderText(place: Place, queues: readonly SampledQueue[], losses: rea
 }
 
 /** Every reader sees alerts, but may not see filters. So a filter is shown by its number among the group's `filters`. */
-const subscriptionsText = ({ report }: Member, filters: readonly string[]): string =>
+const subscriptionsText = ({ report }: JoinedMember, filters: readonly string[]): string =>
   (report?.subscriptions ?? [])
     .filter(({ topic }) => !topic.startsWith(RETRY_PREFIX))
     .map(({ topic, expression }) =>

@@ -14,7 +14,7 @@ export type Declaration = Pick<
 /** The group as one master knows it. */
 export type GroupPart = SampledGroup & Pick<SetSample, 'set' | 'idc'> & { readonly ageMs: number };
 
-export type Member = SampledMember & { readonly isPaused: boolean; readonly ageMs: number };
+export type JoinedMember = SampledMember & { readonly isPaused: boolean; readonly ageMs: number };
 
 export type JoinedGroup = {
   readonly cluster: ClusterName;
@@ -22,15 +22,15 @@ export type JoinedGroup = {
   readonly declaration: Declaration | null;
   readonly parts: readonly GroupPart[];
   /** The group's members, sorted by client id, each with its newest report. */
-  readonly members: readonly Member[];
+  readonly members: readonly JoinedMember[];
   /** The members that are known to hold a queue. */
-  holdersOf(topic: string, set: GroupName, queue: number): readonly Member[];
+  holdersOf(topic: string, set: GroupName, queue: number): readonly JoinedMember[];
   /** Every member has said which queues it holds. */
   readonly areHoldersKnown: boolean;
 };
 
-function membersOf(parts: readonly GroupPart[], declaration: Declaration | null): Member[] {
-  const members = new Map<string, Member>();
+function membersOf(parts: readonly GroupPart[], declaration: Declaration | null): JoinedMember[] {
+  const members = new Map<string, JoinedMember>();
   for (const { members: listed, ageMs } of parts.toSorted((one, other) => one.ageMs - other.ageMs)) {
     for (const member of listed) {
       if ((members.get(member.clientId)?.report ?? null) !== null) continue;
@@ -40,8 +40,8 @@ function membersOf(parts: readonly GroupPart[], declaration: Declaration | null)
   return [...members.values()].sort(byText(({ clientId }) => clientId));
 }
 
-function holdersIndex(members: readonly Member[]): JoinedGroup['holdersOf'] {
-  const holders = new Map<string, Member[]>();
+function holdersIndex(members: readonly JoinedMember[]): JoinedGroup['holdersOf'] {
+  const holders = new Map<string, JoinedMember[]>();
   for (const member of members)
     for (const { topic, group, queues } of member.report?.held ?? [])
       for (const queue of queues) pushTo(holders, `${group}/${queue}/${topic}`, member);

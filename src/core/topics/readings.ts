@@ -9,9 +9,9 @@ import type { NodeName } from '../primitives/identifiers.ts';
 import { clusterName, groupKey, groupName } from '../primitives/identifiers.ts';
 import type { Holder } from '../state/topic-view.ts';
 import type { OffsetFault } from './offsets.ts';
-import type { Lease, Sample, SampleJob, Storage, Vanished } from './samples.ts';
+import type { Sample, SampledLease, SampleJob, Storage, VanishedMessages } from './samples.ts';
 
-export type Reader = { readonly member: string; readonly idc: string | null };
+export type ReadingMember = { readonly member: string; readonly idc: string | null };
 
 /** One consumer group's position in one queue. */
 export type QueuePosition = {
@@ -33,7 +33,7 @@ export type QueuePosition = {
    */
   readonly oldestAgeMs: number | null;
   /** The members that hold the queue. Null if that is unknown, as for POP consumers. */
-  readonly readers: readonly Reader[] | null;
+  readonly readers: readonly ReadingMember[] | null;
   /** The committed offset, or null if there is none. Absent if the broker does not say. */
   readonly offset?: number | null | undefined;
   readonly fault?: OffsetFault | undefined;
@@ -59,7 +59,7 @@ export type ConsumerReading = {
    * All live members of the group, including those that hold no queue on this master. It is null if the members are
    * unknown.
    */
-  readonly members: readonly Reader[] | null;
+  readonly members: readonly ReadingMember[] | null;
   /** How many further members share a name with one of `members`. The SDK names a member after its host by default. */
   readonly namesakes?: number | undefined;
   /** Whether the group has members that may commit their offsets only at long intervals. */
@@ -80,7 +80,7 @@ export type ConsumerReading = {
    */
   readonly allDeadLetters?: number;
   /** The leases by which the group's members hold their queues. Only Redis Streams have leases. */
-  readonly leases?: readonly Lease[] | undefined;
+  readonly leases?: readonly SampledLease[] | undefined;
   /** What the members report about this topic on all masters together. Absent if no member reports its attempts. */
   readonly attempts?: AttemptRates | undefined;
   /** The topics of a group share one retry topic, so it appears with each of them. */
@@ -128,9 +128,9 @@ export type Reading = {
    * The unread messages that were lost because their topic was recently deleted on this master. It is set only for
    * brokers whose topics have no `incarnation`.
    */
-  readonly vanished?: readonly Vanished[] | undefined;
+  readonly vanished?: readonly VanishedMessages[] | undefined;
   /** The rewinds that a recent change of master has undone. Only RocketMQ keeps offsets apart from its replicated log. */
-  readonly undoneRewinds?: readonly Vanished[] | undefined;
+  readonly undoneRewinds?: readonly VanishedMessages[] | undefined;
 };
 
 /** A master that carries topics. `problem` says why its last sample failed, and is null if it succeeded. */

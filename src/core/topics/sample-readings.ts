@@ -10,15 +10,15 @@ import { popRetryTopics, RETRY_PREFIX } from '../state/rocketmq/topic-queries.ts
 import { isWhollyPaused } from '../state/tier/consumer-groups.ts';
 import { markOf } from '../streams/client-ids.ts';
 import { attemptsOfReport, attemptsOfSessions, totalAttempts } from './attempts.ts';
-import type { Declaration, GroupPart, JoinedGroup, Member } from './consumer-groups.ts';
+import type { Declaration, GroupPart, JoinedGroup, JoinedMember } from './consumer-groups.ts';
 import { joinGroups } from './consumer-groups.ts';
 import { mostOf } from './flows/meter.ts';
 import { backlogOf, faultOf } from './offsets.ts';
 import type {
   ConsumerReading,
   QueuePosition,
-  Reader,
   Reading,
+  ReadingMember,
   RetryQueue,
   SampledHolder,
   TopicReading,
@@ -60,7 +60,7 @@ function queuesConsumer(
 ): ConsumerReading {
   const { sessions } = known;
   const listed = sessions?.get(name) ?? [];
-  const members = new Map<string, Reader>(listed.map(({ member, idc }) => [member, { member, idc }]));
+  const members = new Map<string, ReadingMember>(listed.map(({ member, idc }) => [member, { member, idc }]));
   const holders = new Map<number, string[]>();
   for (const { member, held } of listed)
     for (const place of held)
@@ -68,7 +68,7 @@ function queuesConsumer(
         for (const queue of place.queues) pushTo(holders, queue, member);
   const others: { isPaused: false }[] = [];
   // A consumer that cannot reach the tier has no session, but keeps reading the queues that it has claimed.
-  const readerOf = (member: string): Reader => {
+  const readerOf = (member: string): ReadingMember => {
     if (!members.has(member)) others.push({ isPaused: false });
     const reader = members.get(member) ?? { member, idc: null };
     members.set(member, reader);
@@ -130,7 +130,7 @@ const queuesTopics = (
     };
   });
 
-const readerOfMember = ({ clientId, idc }: Member): Reader => ({ member: clientId, idc });
+const readerOfMember = ({ clientId, idc }: JoinedMember): ReadingMember => ({ member: clientId, idc });
 
 /**
  * Returns a consumer group's position in each queue of a topic on one broker set. Messages that wait in the retry

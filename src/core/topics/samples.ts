@@ -128,7 +128,7 @@ export type Storage = Replicated<typeof storageSchema>;
 
 /** An SDK member that holds queues of a Stream. `renewal` keeps changing while it is alive. */
 const leaseSchema = z.object({ session: z.string(), member: z.string(), renewal: z.string() });
-export type Lease = z.output<typeof leaseSchema>;
+export type SampledLease = z.output<typeof leaseSchema>;
 
 const queuesSampleSchema = z.object({
   kind: z.literal('queues'),
@@ -271,7 +271,7 @@ const vanishedSchema = z.object({
   messages: z.number(),
   wallMs: z.number(),
 });
-export type Vanished = Replicated<typeof vanishedSchema>;
+export type VanishedMessages = Replicated<typeof vanishedSchema>;
 
 /** A rewind, by any tool, whose messages the consumer group has not all read again. */
 const rewindSchema = z.object({
@@ -380,9 +380,9 @@ export const findingSchema = z.discriminatedUnion('kind', [
   obstaclesSchema,
   probeRoundSchema,
 ]);
-export type Finding = Replicated<typeof findingSchema>;
+export type JobFinding = Replicated<typeof findingSchema>;
 export type FindingOf<Kind extends Job['kind']> = Extract<
-  Finding,
+  JobFinding,
   { readonly kind: (typeof JOBS)[Kind]['finding'] }
 >;
 

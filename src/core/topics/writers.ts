@@ -10,9 +10,13 @@ import type { SetSample } from './samples.ts';
  * A host that has written to the topic. `producerGroup` is null if the connection that sent the message no longer
  * belongs to a producer.
  */
-export type Writer = { readonly topic: string; readonly host: string; readonly producerGroup: string | null };
+export type WritingHost = {
+  readonly topic: string;
+  readonly host: string;
+  readonly producerGroup: string | null;
+};
 
-export function writersIn({ producers, traffic = [] }: SetSample): Writer[] {
+export function writersIn({ producers, traffic = [] }: SetSample): WritingHost[] {
   const groupsAt = new Map<string | undefined, (string | null)[]>();
   for (const { address, producerGroup } of producers) pushTo(groupsAt, address, producerGroup);
   return traffic.flatMap(({ topic, senders = [] }) =>

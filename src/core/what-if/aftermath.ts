@@ -11,7 +11,7 @@ import type { NodeView, Present, ServerView } from './present.ts';
 
 export type ServerFailure = 'lost' | 'frozen' | 'diskFull' | 'lagging';
 
-export type Failure =
+export type AssumedFailure =
   /** No further failure: forecasts where the present state leads. */
   | { readonly kind: 'none' }
   | { readonly kind: 'siteLost'; readonly site: SiteName }
@@ -22,13 +22,14 @@ export type Failure =
   | { readonly kind: 'dnsGone' };
 
 /** What happens to a server. `well`: the failure does not affect it. `down`: it is already down. */
-export type Fate = 'well' | 'down' | 'siteLost' | ServerFailure;
+export type ServerFate = 'well' | 'down' | 'siteLost' | ServerFailure;
 
-export const isGone = (fate: Fate): boolean => fate !== 'well' && fate !== 'lagging' && fate !== 'diskFull';
+export const isGone = (fate: ServerFate): boolean =>
+  fate !== 'well' && fate !== 'lagging' && fate !== 'diskFull';
 
 export class Aftermath {
   readonly present: Present;
-  readonly failure: Failure;
+  readonly failure: AssumedFailure;
   readonly running: readonly NodeView[];
   /**
    * The possible leaders after the failure: the current one if it keeps a majority, or the node that it hands over to;
@@ -43,7 +44,7 @@ export class Aftermath {
    * `seeing`: the nodes that reach at least one server. A leader that reaches none transfers its leadership
    * to one of them.
    */
-  constructor(present: Present, failure: Failure, seeing: ReadonlySet<NodeName> = new Set()) {
+  constructor(present: Present, failure: AssumedFailure, seeing: ReadonlySet<NodeName> = new Set()) {
     this.present = present;
     this.failure = failure;
     this.running = present.nodes.filter(
@@ -92,7 +93,7 @@ export class Aftermath {
     );
   }
 
-  fateOf(group: GroupKey, server: ServerView): Fate {
+  fateOf(group: GroupKey, server: ServerView): ServerFate {
     const { failure } = this;
     if (!server.isUp) return 'down';
     if (this.isSiteLost(server.site)) return 'siteLost';
@@ -115,7 +116,12 @@ export class Aftermath {
    * The kind of death that `core/detection` would confirm from the probe results that this leader would collect; null
    * if the master would not be found dead. `knownTo`: the nodes that have ever reached the master.
    */
-  deathOf(leader: NodeView, master: ServerView, fate: Fate, knownTo: readonly NodeName[]): DeathKind | null {
+  deathOf(
+    leader: NodeView,
+    master: ServerView,
+    fate: ServerFate,
+    knownTo: readonly NodeName[],
+  ): DeathKind | null {
     const probeResults = new Map<NodeName, ProbeResult>();
     for (const node of this.heardBy(leader)) {
       const witness = { site: node.site, brokerSiteHeard: this.#hearsSite(node, master.site) };

@@ -14,9 +14,9 @@ import { stopOfBrokerSet } from '../state/rocketmq/broker-set-queries.ts';
 import type { BrokerSet, Broker as StoredBroker } from '../state/rocketmq/broker-set-state.ts';
 import { LOSS_RISKS, predictWrites, withElected } from '../state/rocketmq/predictions.ts';
 import type { AutomaticStop } from '../state/state.ts';
-import { type Aftermath, type Fate, isGone } from './aftermath.ts';
+import { type Aftermath, isGone, type ServerFate } from './aftermath.ts';
 import {
-  type Course,
+  type ConditionalOutlook,
   idsText,
   NO_LOSS,
   NO_MAJORITY,
@@ -49,7 +49,7 @@ const ESTIMATES_MS = {
   slaveDropped: 15_000,
 } as const;
 
-type Broker = StoredBroker & { readonly server: ServerView; readonly fate: Fate };
+type Broker = StoredBroker & { readonly server: ServerView; readonly fate: ServerFate };
 
 type Scene = Pick<BrokerSetView, 'isUnaskable' | 'lossRisks' | 'waitsForConsent'> & {
   readonly after: Aftermath;
@@ -208,7 +208,7 @@ function replace(scene: Scene, leader: NodeView, death: DeathKind): Outlook {
     return closing === undefined ? withoutSuccessor(scene, left) : stopped(set, closing);
   }
   // Any candidate may be ahead at the last moment, and each has settings of its own.
-  const courseOf = (successor: Broker): Course => ({
+  const courseOf = (successor: Broker): ConditionalOutlook => ({
     condition: `${successor.server.id} is elected`,
     outlook: elect(scene, successor, left, death),
   });

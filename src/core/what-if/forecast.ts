@@ -11,14 +11,14 @@ import type { Steps } from '../primitives/steps.ts';
 import { WITHOUT_MAJORITY } from '../primitives/without-majority.ts';
 import { brokerByAddress } from '../state/rocketmq/broker-set-queries.ts';
 import { consumerWaitSentences } from '../state/rocketmq/predictions.ts';
-import { Aftermath, type Failure, isGone } from './aftermath.ts';
+import { Aftermath, type AssumedFailure, isGone } from './aftermath.ts';
 import { forecastBrokerSet } from './broker-sets.ts';
 import { type Capacity, type IdcLoad, idcLoad, type Load } from './capacity.ts';
 import { forecastGroup, NAMES_IN_USE } from './groups.ts';
 import {
+  type ForecastOutcome,
   listText,
   OUTCOMES,
-  type Outcome,
   type Outlook,
   outlook,
   takesWrites,
@@ -64,7 +64,7 @@ export function outlookOf(after: Aftermath, view: View): Outlook {
   return first === undefined ? underLeader(after, view, null) : worstOf(first, others);
 }
 
-export type Row = Outlook & {
+export type ForecastRow = Outlook & {
   readonly view: View;
   readonly order: number | null;
   /** The group takes no writes even without this failure. */
@@ -81,7 +81,7 @@ export type Forecast = Pick<
    * One row per group: first those that do not recover, then the others by their pause, then the unaffected
    * ones.
    */
-  readonly rows: readonly Row[];
+  readonly rows: readonly ForecastRow[];
 };
 
 function tierForecast(after: Aftermath): TierForecast {
@@ -110,11 +110,11 @@ function tierForecast(after: Aftermath): TierForecast {
   };
 }
 
-const byPause = (one: Row, other: Row): number => (one.pauseMs ?? 0) - (other.pauseMs ?? 0);
+const byPause = (one: ForecastRow, other: ForecastRow): number => (one.pauseMs ?? 0) - (other.pauseMs ?? 0);
 
 /** Ranks the groups that fail over. Each gets the time at which the last group of its rank has recovered. */
-function* ordered(rows: readonly Row[]): Steps<Row[]> {
-  const places: Row[][] = [];
+function* ordered(rows: readonly ForecastRow[]): Steps<ForecastRow[]> {
+  const places: ForecastRow[][] = [];
   for (const row of rows.filter(({ outcome }) => outcome === 'failsOver').sort(byPause)) {
     const place = places.at(-1);
     if (place?.[0] !== undefined && byPause(row, place[0]) < SAME_PLACE_MS) place.push(row);
@@ -129,7 +129,8 @@ function* ordered(rows: readonly Row[]): Steps<Row[]> {
       yield 1;
     }
   }
-  const rank = ({ outcome, cause }: Row): number => (cause === UNTOUCHED ? 1 : -OUTCOMES.indexOf(outcome));
+  const rank = ({ outcome, cause }: ForecastRow): number =>
+    cause === UNTOUCHED ? 1 : -OUTCOMES.indexOf(outcome);
   return all.sort((one, other) => rank(one) - rank(other) || byPause(one, other));
 }
 
@@ -137,7 +138,7 @@ function* ordered(rows: readonly Row[]): Steps<Row[]> {
  * The IDC that carries a group's load after the failure. A group that stays down counts towards the IDC where it would
  * recover, because its load will return.
  */
-function siteAfter(after: Aftermath, { view, nextMaster }: Row): SiteName | null {
+function siteAfter(after: Aftermath, { view, nextMaster }: ForecastRow): SiteName | null {
   const { key } = namesOf(view);
   const server = nextMaster ?? view.servers.find((one) => !isGone(after.fateOf(key, one)));
   return server?.site ?? null;
@@ -145,7 +146,7 @@ function siteAfter(after: Aftermath, { view, nextMaster }: Row): SiteName | null
 
 function* idcLoads(
   after: Aftermath,
-  rows: readonly Row[],
+  rows: readonly ForecastRow[],
   capacityOf: (idc: SiteName) => Capacity,
 ): Steps<IdcLoad[]> {
   const empty = (): Load => ({ masters: 0, unmeasured: 0, bytesPerSecond: 0 });
@@ -202,7 +203,7 @@ function lossText({ loss, rows }: Sums): string {
 }
 
 /** How long RocketMQ's consumers wait after the loss of an IDC. That also concerns sets whose writes never pause. */
-function consumerSentences({ failure, present }: Aftermath, rows: readonly Row[]): string[] {
+function consumerSentences({ failure, present }: Aftermath, rows: readonly ForecastRow[]): string[] {
   if (failure.kind !== 'siteLost' || present.sites.get(failure.site)?.kind !== 'idc') return [];
   const masters = rows.flatMap(({ view, nextMaster }) => {
     if (view.kind === 'group' || nextMaster === null) return [];
@@ -247,8 +248,8 @@ function notesOf({ present, failure }: Aftermath, views: readonly View[]): strin
   return notes.filter(([applies]) => applies).map(([, note]) => note);
 }
 
-export type Question = {
-  readonly failure: Failure;
+export type ForecastQuestion = {
+  readonly failure: AssumedFailure;
   /** The failure in words, to follow "If". */
   readonly text: string;
 };
@@ -257,7 +258,7 @@ export type Question = {
 export function* forecast(
   present: Present,
   views: readonly View[],
-  { failure, text }: Question,
+  { failure, text }: ForecastQuestion,
   capacityOf: (idc: SiteName) => Capacity,
 ): Steps<Forecast> {
   const seeing = new Set<NodeName>();
@@ -268,10 +269,10 @@ export function* forecast(
   const after = new Aftermath(present, failure, seeing);
   const anyway = new Aftermath(present, { kind: 'none' }, seeing);
   const counts = { unaffected: 0, goesOn: 0, failsOver: 0, unknown: 0, blocked: 0, staysDown: 0 };
-  const unordered: Row[] = [];
+  const unordered: ForecastRow[] = [];
   for (const view of views) {
     const found = outlookOf(after, view);
-    const isDown = (outcome: Outcome): boolean => outcome !== 'unknown' && !takesWrites(outcome);
+    const isDown = (outcome: ForecastOutcome): boolean => outcome !== 'unknown' && !takesWrites(outcome);
     const isDownAlready = isDown(found.outcome) && isDown(outlookOf(anyway, view).outcome);
     counts[found.outcome] += 1;
     unordered.push({ ...found, view, order: null, isDownAlready });

@@ -16,7 +16,7 @@ import { must } from '../primitives/assert.ts';
 import { commandFor } from '../primitives/command-line.ts';
 import { epoch, type NodeName, type ReplicaId, replicaId } from '../primitives/identifiers.ts';
 import { type ReplicaState, viewOf } from '../promotion/change-view.ts';
-import type { Choice, Eligibility } from '../promotion/choice.ts';
+import type { Eligibility, PromotionChoice } from '../promotion/choice.ts';
 import type { ServerRead } from '../promotion/coverage.ts';
 import { chooseEligible, eligibilityOf } from '../promotion/eligibility.ts';
 import { planEpoch } from '../promotion/new-epoch.ts';
@@ -33,11 +33,11 @@ import {
 } from '../state/queries.ts';
 import type { AutomaticStop, BrokerGroup } from '../state/state.ts';
 import { closedSites } from '../state/tier/stops.ts';
-import { type Aftermath, type Fate, isGone } from './aftermath.ts';
+import { type Aftermath, isGone, type ServerFate } from './aftermath.ts';
 import {
-  type Course,
+  type ConditionalOutlook,
+  type ForecastLoss,
   idsText,
-  type Loss,
   NO_LOSS,
   NO_MAJORITY,
   type Outlook,
@@ -46,7 +46,7 @@ import {
   untouched,
   worstOf,
 } from './outlook.ts';
-import { type GroupView, masterIn, type NodeView, type ServerView, serverOf } from './present.ts';
+import { type ForecastGroupView, masterIn, type NodeView, type ServerView, serverOf } from './present.ts';
 
 /**
  * Estimated durations that do not follow from a setting. `test/real/what-if.test.ts` prints them beside its
@@ -69,12 +69,12 @@ const ESTIMATES_MS = {
 
 type Scene = {
   readonly after: Aftermath;
-  readonly view: GroupView;
+  readonly view: ForecastGroupView;
   readonly group: BrokerGroup;
   readonly master: ServerView;
   /** The pollux leader after the failure; null if there is none. */
   readonly leader: NodeView | null;
-  readonly fateOf: (server: ServerView) => Fate;
+  readonly fateOf: (server: ServerView) => ServerFate;
 };
 
 const slavesOf = ({ view, master }: Scene): ServerView[] =>
@@ -83,7 +83,7 @@ const slavesOf = ({ view, master }: Scene): ServerView[] =>
 const siteOf = ({ group }: Scene, id: string) =>
   must(findReplica(group, replicaId(id)), `${id} is no replica of ${group.key}`).site;
 
-export function forecastGroup(after: Aftermath, view: GroupView, leader: NodeView | null): Outlook {
+export function forecastGroup(after: Aftermath, view: ForecastGroupView, leader: NodeView | null): Outlook {
   const { group } = view;
   const master = masterIn(view);
   const command = commandFor(group, 'group show');
@@ -102,7 +102,7 @@ export function forecastGroup(after: Aftermath, view: GroupView, leader: NodeVie
       command,
       loss: UNKNOWN_LOSS,
     });
-  const fateOf = (server: ServerView): Fate => after.fateOf(group.key, server);
+  const fateOf = (server: ServerView): ServerFate => after.fateOf(group.key, server);
   const scene: Scene = { after, view, group, master, leader, fateOf };
   const full = view.servers.find((server) => fateOf(server) === 'diskFull');
   return full === undefined ? follow(scene) : fillDisk(scene, full);
@@ -158,7 +158,7 @@ function unconfirmed(scene: Scene, leader: NodeView, knownTo: readonly NodeName[
 
 // Forecasts for a group whose master is dead.
 
-function detectionMs({ after, group }: Scene, fate: Fate): number {
+function detectionMs({ after, group }: Scene, fate: ServerFate): number {
   const { probeIntervalMs } = after.present;
   if (fate === 'down') return 0;
   if (group.kind === 'http') return group.detectionMs + CONFIRMATION_PROBE_MS;
@@ -176,7 +176,7 @@ function stopped({ after, group }: Scene, stop: AutomaticStop, rest: Partial<Out
   return outlook('staysDown', 'automaticStopped', detail, { command: lifting(stop, group), ...rest });
 }
 
-function replace(scene: Scene, leader: NodeView, fate: Fate, death: DeathKind): Outlook {
+function replace(scene: Scene, leader: NodeView, fate: ServerFate, death: DeathKind): Outlook {
   const { after, group } = scene;
   // A new leader has already watched the group as a follower, so it only needs the other nodes to confirm the death.
   const electedMs = after.keepsLeader ? 0 : after.leaderlessMs + CONFIRMATION_PROBE_MS;
@@ -223,7 +223,7 @@ function choose(scene: Scene, leader: NodeView | null, pauseMs: number): Outlook
   const lead = following.map(({ report }) => report.offset).reduce(further, 0n);
   const close = following.filter(({ report }) => lead - report.offset <= CLOSE_BYTES);
   const level = further(lead, group.floor);
-  const courseWith = (ahead: ServerRead | null): Course => ({
+  const courseWith = (ahead: ServerRead | null): ConditionalOutlook => ({
     condition: ahead === null ? 'the slaves are equally far' : `${ahead.replica} is ahead at that moment`,
     outlook: promote(
       scene,
@@ -347,7 +347,7 @@ function succeed(scene: Scene, next: ServerView, said: string, rest: Partial<Out
 
 function newEpoch(
   scene: Scene,
-  choice: Extract<Choice, { kind: 'promote' }>,
+  choice: Extract<PromotionChoice, { kind: 'promote' }>,
   reads: readonly ServerRead[],
   pauseMs: number,
 ): Outlook {
@@ -363,7 +363,9 @@ function newEpoch(
     });
   }
   const isProven = choice.ground === 'proven';
-  const loss: Loss = isProven ? NO_LOSS : { kind: 'possible', bytes: bytesAtStake(scene, choice.cut) };
+  const loss: ForecastLoss = isProven
+    ? NO_LOSS
+    : { kind: 'possible', bytes: bytesAtStake(scene, choice.cut) };
   const said = isProven
     ? 'A slave that is proven to hold every acknowledged write takes over.'
     : 'The slave with the most data takes over. Under this policy, writes that no slave has received are lost.';
@@ -554,7 +556,7 @@ function fillDisk(scene: Scene, full: ServerView): Outlook {
   const { group, master } = scene;
   if (group.kind === 'http')
     return outlook('unknown', 'diskFull', `pollux does not see the disk of ${full.id}: the broker decides.`);
-  const as = (fate: Fate): Outlook =>
+  const as = (fate: ServerFate): Outlook =>
     follow({ ...scene, fateOf: (server) => (server === full ? fate : scene.fateOf(server)) });
   const failing = full === master ? moveAway(scene) : as('lost');
   if ((full.report?.disk?.appendOnlyFile ?? null) === null) {

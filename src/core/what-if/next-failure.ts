@@ -4,7 +4,7 @@
  */
 
 import { isReceiving } from '../detection/suspicion.ts';
-import { Aftermath, type Failure } from './aftermath.ts';
+import { Aftermath, type AssumedFailure } from './aftermath.ts';
 import { outlookOf } from './forecast.ts';
 import { type Outlook, takesWrites } from './outlook.ts';
 import { masterIn, namesOf, type Present, type ServerView, type View } from './present.ts';
@@ -33,7 +33,7 @@ const costOf = ({ outcome, loss }: Outlook): NextFailure['cost'] =>
 function worstFailure(present: Present, view: View): NextFailure {
   const { key: group } = namesOf(view);
   const idcs = [...present.sites.values()].filter(({ kind }) => kind === 'idc');
-  const failures: readonly (readonly [string, Failure])[] = [
+  const failures: readonly (readonly [string, AssumedFailure])[] = [
     ...view.servers.map(({ id }) => [id, { kind: 'server', how: 'lost', group, id }] as const),
     ...idcs.map(({ name }) => [name, { kind: 'siteLost', site: name }] as const),
   ];

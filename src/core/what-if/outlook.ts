@@ -6,31 +6,31 @@ import type { ServerView } from './present.ts';
 
 /** The possible outcomes for a group, best first. `docs/guides/drills.md#predict-a-failure` says what each means. */
 export const OUTCOMES = ['unaffected', 'goesOn', 'failsOver', 'unknown', 'blocked', 'staysDown'] as const;
-export type Outcome = (typeof OUTCOMES)[number];
+export type ForecastOutcome = (typeof OUTCOMES)[number];
 
-export type Loss = { readonly kind: 'none' | 'possible' | 'ifForced'; readonly bytes: number | null };
-export const NO_LOSS: Loss = { kind: 'none', bytes: 0 };
+export type ForecastLoss = { readonly kind: 'none' | 'possible' | 'ifForced'; readonly bytes: number | null };
+export const NO_LOSS: ForecastLoss = { kind: 'none', bytes: 0 };
 
-export const UNKNOWN_LOSS: Loss = { kind: 'possible', bytes: null };
+export const UNKNOWN_LOSS: ForecastLoss = { kind: 'possible', bytes: null };
 
 export type Outlook = {
-  readonly outcome: Outcome;
+  readonly outcome: ForecastOutcome;
   readonly cause: string;
   readonly detail: string;
   readonly nextMaster: ServerView | null;
   readonly otherCandidates: readonly ServerView[];
   readonly pauseMs: number | null;
   readonly degraded: boolean;
-  readonly loss: Loss;
+  readonly loss: ForecastLoss;
   readonly command: string | null;
-  readonly race: { readonly detail: string; readonly otherOutcomes: readonly Outcome[] } | null;
+  readonly race: { readonly detail: string; readonly otherOutcomes: readonly ForecastOutcome[] } | null;
 };
 
-export const takesWrites = (outcome: Outcome): boolean =>
+export const takesWrites = (outcome: ForecastOutcome): boolean =>
   OUTCOMES.indexOf(outcome) <= OUTCOMES.indexOf('failsOver');
 
 export const outlook = (
-  outcome: Outcome,
+  outcome: ForecastOutcome,
   cause: string,
   detail: string,
   rest: Partial<Outlook> = {},
@@ -62,7 +62,7 @@ export function listText(words: readonly string[], joint = 'and'): string {
 
 export const idsText = (servers: readonly ServerView[]): string => listText(servers.map(({ id }) => id));
 
-const OUTCOME_WORDS: Readonly<Record<Outcome, string>> = {
+const OUTCOME_WORDS: Readonly<Record<ForecastOutcome, string>> = {
   unaffected: 'writes go on',
   goesOn: 'writes go on after a pause',
   failsOver: 'it fails over',
@@ -72,16 +72,16 @@ const OUTCOME_WORDS: Readonly<Record<Outcome, string>> = {
 };
 
 /** One possible course of events. `condition` is worded to follow "If". */
-export type Course = { readonly condition: string; readonly outlook: Outlook };
+export type ConditionalOutlook = { readonly condition: string; readonly outlook: Outlook };
 
 /**
  * Returns the worst course, or the first of equally bad ones. The masters of the other courses become its
  * `otherCandidates`. If the outcomes differ, `race` says what they depend on.
  */
-export function worstOf(first: Course, others: readonly Course[]): Outlook {
+export function worstOf(first: ConditionalOutlook, others: readonly ConditionalOutlook[]): Outlook {
   if (others.length === 0) return first.outlook;
   const courses = [first, ...others];
-  const rank = (course: Course): number => OUTCOMES.indexOf(course.outlook.outcome);
+  const rank = (course: ConditionalOutlook): number => OUTCOMES.indexOf(course.outlook.outcome);
   const worst = courses.reduce((one, other) => (rank(other) > rank(one) ? other : one));
   const own = worst.outlook;
   const outlooks = courses.map((course) => course.outlook);

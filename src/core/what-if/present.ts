@@ -86,7 +86,7 @@ type Seen = {
 
 export type Named = { readonly key: GroupKey; readonly cluster: ClusterName; readonly name: GroupName };
 
-export type GroupView = Seen & { readonly kind: 'group'; readonly group: BrokerGroup };
+export type ForecastGroupView = Seen & { readonly kind: 'group'; readonly group: BrokerGroup };
 export type BrokerSetView = Seen & {
   readonly kind: 'brokerSet';
   readonly set: BrokerSet;
@@ -104,7 +104,7 @@ type RoutesOnlyView = Seen & {
   readonly master: string | null;
 };
 
-export type View = GroupView | BrokerSetView | RoutesOnlyView;
+export type View = ForecastGroupView | BrokerSetView | RoutesOnlyView;
 
 export const namesOf = (view: View): Named => (view.kind === 'group' ? view.group : view.set);
 

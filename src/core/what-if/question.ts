@@ -5,7 +5,7 @@ import type { SiteName } from '../primitives/identifiers.ts';
 import { firstNames } from '../primitives/lists.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import type { ServerFailure } from './aftermath.ts';
-import type { Question } from './forecast.ts';
+import type { ForecastQuestion } from './forecast.ts';
 import { listText } from './outlook.ts';
 import { masterIn, type NodeView, namesOf, type Present, type ServerView, type View } from './present.ts';
 
@@ -17,7 +17,7 @@ export type Asked = {
 };
 
 /** A question with its names resolved. `command` is the command line that asks the same question. */
-export type Understood = Question & { readonly command: string; readonly isMaster?: boolean };
+export type Understood = ForecastQuestion & { readonly command: string; readonly isMaster?: boolean };
 
 /** The maximum number of candidates that a refusal lists. */
 const NAMES_SHOWN = 8;

@@ -11,7 +11,7 @@ import { placeOn, type TopicPlace } from '../../core/state/topic-view.ts';
 import { BROKERS_WAIT_MS, unlessLate } from '../change-plans/brokers-wait.ts';
 import type { HttpListenerPorts } from '../endpoint.ts';
 import { findTakeovers, type Takeover, takeoverText } from './existing-names.ts';
-import type { ApplicationPlan, Step } from './steps.ts';
+import type { ApplicationPlan, ApplyStep } from './steps.ts';
 
 const placesToAsk = (state: MetadataState, topic: Topic | undefined): TopicPlace[] =>
   topic?.queues
@@ -62,8 +62,8 @@ export async function knownTakeovers(
 }
 
 /** Adds each takeover's warning to the step of its consumer group, or else to that of the topic that moves. */
-export function withTakeovers(steps: readonly Step[], takeovers: readonly Takeover[]): Step[] {
-  const find = (kind: Step['change']['kind'], name: string) =>
+export function withTakeovers(steps: readonly ApplyStep[], takeovers: readonly Takeover[]): ApplyStep[] {
+  const find = (kind: ApplyStep['change']['kind'], name: string) =>
     steps.find(({ change }) => change.kind === kind && change.name === name);
   const byStep = groupBy(
     takeovers,
@@ -79,7 +79,7 @@ export function withTakeovers(steps: readonly Step[], takeovers: readonly Takeov
  * Changes a step's action from `create` to `adopt` if its topic or consumer group already exists on the
  * brokers. This affects only how the plan is shown. `consents.ts` decides who may adopt.
  */
-export async function withAdoptions(ports: HttpListenerPorts, plan: ApplicationPlan): Promise<Step[]> {
+export async function withAdoptions(ports: HttpListenerPorts, plan: ApplicationPlan): Promise<ApplyStep[]> {
   const answered = new AbortController();
   const timedOut = sleep<string[]>(BROKERS_WAIT_MS, [], { signal: answered.signal });
   const topics = await Promise.race([existingTopics(ports, plan), timedOut]);

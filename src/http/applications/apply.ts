@@ -2,19 +2,23 @@
 import type { ApplicationChange, ApplicationRequest } from '../../contract/applications.ts';
 import type { Refusal } from '../../core/primitives/refusal.ts';
 import type { ApplyCommand } from '../../core/state/applications/transaction.ts';
-import { awaitSets, type HttpListenerPorts, type Outcome, propose } from '../endpoint.ts';
+import { awaitSets, type EndpointOutcome, type HttpListenerPorts, propose } from '../endpoint.ts';
 import { brokerSetsOf } from '../endpoints/rocketmq-groups.ts';
 import { logEntriesOf } from './log-entries.ts';
 import { isChange } from './plan.ts';
-import type { Step } from './steps.ts';
+import type { ApplyStep } from './steps.ts';
 
 /** The log entry that was refused, or whose outcome is unknown. The entries before it are committed. */
-type Failure = { readonly steps: readonly Step[]; readonly refusal: Refusal; readonly isFirstEntry: boolean };
+type Failure = {
+  readonly steps: readonly ApplyStep[];
+  readonly refusal: Refusal;
+  readonly isFirstEntry: boolean;
+};
 
 /** Commits the steps, and before them the decision of their request. Stops at the first failure, and returns it. */
 export async function commitSteps(
   ports: HttpListenerPorts,
-  steps: readonly Step[],
+  steps: readonly ApplyStep[],
   decision?: ApplyCommand,
 ): Promise<Failure | null> {
   const entries = logEntriesOf(ports.nodeApi.state().featureLevel, steps, decision);
@@ -26,13 +30,13 @@ export async function commitSteps(
   return null;
 }
 
-const failed = ({ change }: Step, refusal: Refusal): ApplicationChange => ({
+const failed = ({ change }: ApplyStep, refusal: Refusal): ApplicationChange => ({
   ...change,
   outcome: 'failed',
   refusal,
 });
 
-const beginsQueueChange = ({ commands }: Step): boolean =>
+const beginsQueueChange = ({ commands }: ApplyStep): boolean =>
   commands.some(({ type }) => type === 'queueChange.begin' || type === 'rocketmqQueueChange.begin');
 
 /** The broker sets that have to hold what the request declares, or to lose what it removes. */
@@ -57,13 +61,13 @@ export async function confirmSteps(
   ports: HttpListenerPorts,
   cluster: string,
   request: ApplicationRequest,
-  steps: readonly Step[],
+  steps: readonly ApplyStep[],
   failure: Failure | null,
 ): Promise<ApplicationChange[]> {
   const firstFailed =
     failure === null ? steps.length : steps.findIndex((step) => failure.steps.includes(step));
   const committed = new Set(steps.slice(0, firstFailed));
-  const setsOf = (step: Step): readonly string[] => (step.commands.length > 0 ? step.sets : []);
+  const setsOf = (step: ApplyStep): readonly string[] => (step.commands.length > 0 ? step.sets : []);
   const sets = [
     ...[...committed].flatMap(setsOf),
     ...(failure ? [] : setsOfRequest(ports, cluster, request)),
@@ -106,7 +110,7 @@ export async function confirmSteps(
 /** An apply that fails halfway is still answered with its changes, so the audit log has to be told. */
 export function appliedOutcome<Answer extends { readonly changes: readonly ApplicationChange[] }>(
   value: Answer,
-): Outcome<Answer> {
+): EndpointOutcome<Answer> {
   const reason = value.changes.find(({ refusal }) => refusal !== undefined)?.refusal?.code;
   return { ok: true, value, ...(reason && { audited: { outcome: 'failed', reason } }) };
 }

@@ -27,14 +27,14 @@ import { approvalsNeeded, checkGrantable, grantsNeeded } from './consents.ts';
 import { grantWarnings } from './grant-checks.ts';
 import { batchesOf } from './log-entries.ts';
 import { isChange, planApplication } from './plan.ts';
-import type { ApplicationPlan, Planning, Step } from './steps.ts';
-import { type Baseline, Trial } from './trial.ts';
+import type { ApplicationPlan, ApplyStep, Planning } from './steps.ts';
+import { DryRun, type PlanBaseline } from './trial.ts';
 import { unusedSettingWarnings } from './unused-settings.ts';
 
 const STEPS_INSPECTED_AT_ONCE = 8;
 
 export type CheckedPlan = {
-  readonly steps: readonly Step[];
+  readonly steps: readonly ApplyStep[];
   readonly changes: ApplicationChange[];
   readonly consents: readonly Consent[];
   readonly warnings: string[];
@@ -51,7 +51,7 @@ export type CheckedPlan = {
  */
 export type PlanAuthor = { readonly by: string; readonly isOwner: boolean };
 
-export const baselineOf = ({ nodeApi }: HttpListenerPorts): Baseline => ({
+export const baselineOf = ({ nodeApi }: HttpListenerPorts): PlanBaseline => ({
   state: nodeApi.state(),
   usedBytes: nodeApi.stateBytes?.(),
 });
@@ -75,14 +75,14 @@ async function baselineAfter(
   ports: HttpListenerPorts,
   { after = [], remove }: PlanRequest,
   author: Planning['author'],
-): Promise<Result<Baseline>> {
+): Promise<Result<PlanBaseline>> {
   let baseline = baselineOf(ports);
   for (const [position, { cluster, application }] of after.entries()) {
     const planned = planApplication(baseline, cluster, { application, remove }, author);
     if (!planned.ok)
       return refused(planned.refusal.code, planned.refusal.message, { field: `after.${position}` });
     for (const batch of batchesOf(planned.value)) {
-      const trial = new Trial(baseline);
+      const trial = new DryRun(baseline);
       // The results can be ignored, because `planApplication` has already run these commands successfully.
       for (const command of batch.flatMap((step) => step.commands)) trial.run(command);
       baseline = trial.result();
@@ -108,9 +108,9 @@ function remainingApprovedGrants(
 async function withFindings(
   ports: HttpListenerPorts,
   { state, cluster, application, steps }: ApplicationPlan,
-): Promise<Step[]> {
+): Promise<ApplyStep[]> {
   const inspect = changeInspector(ports, cluster);
-  const inspected = async (step: Step): Promise<Step> => {
+  const inspected = async (step: ApplyStep): Promise<ApplyStep> => {
     const command = step.commands.find((one) => one.type === 'queueChange.begin');
     const topic = command === undefined ? null : findTopic(state, command.cluster, command.name);
     if (command === undefined || topic === null) return step;
@@ -120,7 +120,7 @@ async function withFindings(
     const notes = [...step.change.notes, ...warnings.map((text) => `Warning: ${text}`)];
     return { ...step, change: { ...step.change, notes, ...(strandsClients && { strandsClients }) } };
   };
-  const all: Step[] = [];
+  const all: ApplyStep[] = [];
   for (let first = 0; first < steps.length; first += STEPS_INSPECTED_AT_ONCE) {
     const batch = steps.slice(first, first + STEPS_INSPECTED_AT_ONCE);
     all.push(...(await Promise.all(batch.map(inspected))));

@@ -17,7 +17,7 @@ import { findTopicView, placeOn, type TopicPlace } from '../../core/state/topic-
 import type { Caller, HttpListenerPorts } from '../endpoint.ts';
 import { askForGroups, askForTopics, declaredTopicsOf, findTakeovers } from './existing-names.ts';
 import { formerKafkaIds, isFormerPlace } from './former-places.ts';
-import type { Step } from './steps.ts';
+import type { ApplyStep } from './steps.ts';
 
 const CONSENTS_NAMED = 3;
 
@@ -160,9 +160,9 @@ export async function approvalsNeeded(
   ports: HttpListenerPorts,
   state: MetadataState,
   cluster: string,
-  steps: readonly Step[],
+  steps: readonly ApplyStep[],
 ): Promise<Result<Consent[]>> {
-  const named = (kind: Step['change']['kind'], action: Step['change']['action']): string[] =>
+  const named = (kind: ApplyStep['change']['kind'], action: ApplyStep['change']['action']): string[] =>
     steps.flatMap(({ change }) => (change.kind === kind && change.action === action ? change.name : []));
   const commands = steps.flatMap((step) => step.commands);
   const onBrokers = await adoptionsOnBrokers(ports, state, cluster, commands);

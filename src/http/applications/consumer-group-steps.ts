@@ -9,7 +9,7 @@ import { broadcastingPatch } from '../../core/state/tier/consumer-groups.ts';
 import { patchTo } from '../../core/state/tier/patches.ts';
 import { brokerSetsOf, checkCluster, checkName, checkSettings } from '../endpoints/rocketmq-groups.ts';
 import { heldTopic } from './declarations.ts';
-import { actionOf, differences, differs, type Planning, type Step } from './steps.ts';
+import { type ApplyStep, actionOf, differences, differs, type Planning } from './steps.ts';
 
 type Settings = Pick<
   ConsumerGroup,
@@ -79,7 +79,7 @@ export function consumerGroupStep(
   planning: Planning,
   group: ConsumerGroupOfApplication,
   ownTopics: readonly string[],
-): Result<Step> {
+): Result<ApplyStep> {
   const { state, cluster, owner, former } = planning;
   const { labels = {}, retry, maxInFlight, broadcasting, bounds, limits } = group;
   const name = consumerGroupName(group.name);

@@ -5,7 +5,7 @@ import type { TopicView } from '../../core/state/topic-view.ts';
 import { findTopicView } from '../../core/state/topic-view.ts';
 
 /** What an application's file says about a topic. */
-export type TopicSettings = Omit<
+export type DeclaredTopicSettings = Omit<
   TopicView,
   'key' | 'places' | 'change' | 'kind' | 'writeStop' | 'completeSinceWallMs'
 >;
@@ -24,7 +24,13 @@ export function heldTopic(
 export const isFilled = (values: object | undefined): boolean => Object.keys(values ?? {}).length > 0;
 
 /** Defaults are left out, so that an exported file is as short as one that a person would write. */
-export function topicDeclaration({ name, layout, labels, retention, traits }: TopicSettings): PlacedTopic {
+export function topicDeclaration({
+  name,
+  layout,
+  labels,
+  retention,
+  traits,
+}: DeclaredTopicSettings): PlacedTopic {
   const { permission, order, near, attributes } = traits;
   const queues = layout.map(
     ({ group, readQueues, writeQueues }) =>

@@ -10,15 +10,15 @@ import type { ApplyCommand } from '../../core/state/applications/transaction.ts'
 import { findConsumerGroup } from '../../core/state/queries.ts';
 import { brokerSetsOf, checkRemoval } from '../endpoints/rocketmq-groups.ts';
 import { heldTopic } from './declarations.ts';
-import { differences, located, type Planning, type Step } from './steps.ts';
+import { type ApplyStep, differences, located, type Planning } from './steps.ts';
 
 type Dropped = Pick<ApplicationChange, 'kind' | 'name'>;
 
 /**
  * Returns the step that removes a topic or a consumer group, or null if that topic or group does not exist.
  */
-function removalOf({ state, cluster, author }: Planning, { kind, name }: Dropped): Step | null {
-  const step = (command: ApplyCommand, note: string, sets: readonly string[] = []): Step => ({
+function removalOf({ state, cluster, author }: Planning, { kind, name }: Dropped): ApplyStep | null {
+  const step = (command: ApplyCommand, note: string, sets: readonly string[] = []): ApplyStep => ({
     change: { kind, name, action: 'remove', fields: [], notes: [note] },
     commands: [command],
     sets,
@@ -47,8 +47,8 @@ function removalOf({ state, cluster, author }: Planning, { kind, name }: Dropped
  * Updates the owner of a topic or consumer group that the file no longer lists. It still belongs to the
  * application, so its owner changes when the application passes to another team.
  */
-function ownerSteps({ state, cluster, owner, author }: Planning, { kind, name }: Dropped): Step[] {
-  const stepsFrom = (former: string, command: ApplyCommand): Step[] => {
+function ownerSteps({ state, cluster, owner, author }: Planning, { kind, name }: Dropped): ApplyStep[] {
+  const stepsFrom = (former: string, command: ApplyCommand): ApplyStep[] => {
     const fields = differences({ owner: former }, { owner });
     return fields.length === 0
       ? []
@@ -83,8 +83,8 @@ const LISTS = [
 export function droppedSteps(
   planning: Planning,
   { application, remove }: ApplicationRequest,
-): Result<Step[]> {
-  const steps: Step[] = [];
+): Result<ApplyStep[]> {
+  const steps: ApplyStep[] = [];
   for (const [list, kind, noun] of LISTS) {
     const isDeclared = (name: string): boolean => application[list].some((one) => one.name === name);
     const owned = planning.former?.[list].map(({ name }) => name) ?? [];
@@ -106,7 +106,11 @@ export function droppedSteps(
     for (const name of owned.filter((one) => !isDeclared(one))) {
       const removal = removalOf(planning, { kind, name });
       if (removal === null) continue;
-      const kept: Step = { change: { ...removal.change, action: 'keep', notes: [] }, commands: [], sets: [] };
+      const kept: ApplyStep = {
+        change: { ...removal.change, action: 'keep', notes: [] },
+        commands: [],
+        sets: [],
+      };
       if (remove[list].includes(name)) steps.push(removal);
       else steps.push(kept, ...ownerSteps(planning, { kind, name }));
     }

@@ -8,10 +8,10 @@ import { APPLY_LEVEL } from '../../core/state/applications/application.ts';
 import type { ApplyCommand } from '../../core/state/applications/transaction.ts';
 import type { Command } from '../../core/state/command.ts';
 import { jsonBytes } from '../../core/state/tagged-json.ts';
-import type { Step } from './steps.ts';
+import type { ApplyStep } from './steps.ts';
 
 /** One log entry. `steps` are the steps of the plan that its command carries out, wholly or in part. */
-export type LogEntry = { readonly command: Command; readonly steps: readonly Step[] };
+export type LogEntry = { readonly command: Command; readonly steps: readonly ApplyStep[] };
 
 /**
  * The bytes of each log entry that are reserved for the transaction's own fields, and for an approval with
@@ -20,9 +20,9 @@ export type LogEntry = { readonly command: Command; readonly steps: readonly Ste
 const RESERVED_BYTES = 32 * 1024;
 
 /** Divides the steps into as few transactions as their limits allow. */
-export function batchesOf(steps: readonly Step[]): Step[][] {
-  const batches: Step[][] = [];
-  let batch: Step[] = [];
+export function batchesOf(steps: readonly ApplyStep[]): ApplyStep[][] {
+  const batches: ApplyStep[][] = [];
+  let batch: ApplyStep[] = [];
   let bytes = RESERVED_BYTES;
   let removals = 0;
   for (const step of steps.filter(({ commands }) => commands.length > 0)) {
@@ -48,7 +48,7 @@ export function batchesOf(steps: readonly Step[]): Step[][] {
  */
 export function logEntriesOf(
   featureLevel: number,
-  steps: readonly Step[],
+  steps: readonly ApplyStep[],
   decision?: ApplyCommand,
 ): LogEntry[] {
   const decisions = decision === undefined ? [] : [decision];

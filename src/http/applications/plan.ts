@@ -22,9 +22,9 @@ import { consumerGroupStep } from './consumer-group-steps.ts';
 import { droppedSteps } from './dropped-steps.ts';
 import { checkWithdrawals, withdrawalWarning } from './grant-checks.ts';
 import { placed, placementNotes } from './placement.ts';
-import { differences, located, type Planning, type Step } from './steps.ts';
+import { type ApplyStep, differences, located, type Planning } from './steps.ts';
 import { retentionNotes, topicStep } from './topic-steps.ts';
-import { type Baseline, Trial } from './trial.ts';
+import { DryRun, type PlanBaseline } from './trial.ts';
 
 /** What the plan compares of the application itself. */
 const settingsOf = (application: Application) => ({
@@ -45,8 +45,8 @@ const settingsOf = (application: Application) => ({
 function applicationStep(
   planning: Planning,
   { application: declaration, remove }: ApplicationRequest,
-  dropped: readonly Step[],
-): Step {
+  dropped: readonly ApplyStep[],
+): ApplyStep {
   const { state, cluster, former, author } = planning;
   const { name, topics: _topics, consumerGroups: _groups, bounds = {}, ...head } = declaration;
   const owned = (list: 'topics' | 'consumerGroups', kind: ApplicationChange['kind']) => [
@@ -89,10 +89,10 @@ function applicationStep(
 }
 
 /** A step with the path of its declaration in the request. */
-type LocatedStep = readonly [path: string, step: Step];
+type LocatedStep = readonly [path: string, step: ApplyStep];
 
-function tryAll(baseline: Baseline, steps: readonly LocatedStep[]): Result<null> {
-  const trial = new Trial(baseline);
+function tryAll(baseline: PlanBaseline, steps: readonly LocatedStep[]): Result<null> {
+  const trial = new DryRun(baseline);
   for (const [path, { commands }] of steps) {
     for (const command of commands) {
       const tried = trial.run(command);
@@ -111,7 +111,7 @@ function pathOf({ topics, consumerGroups }: ApplicationDeclaration, occupant: Oc
 }
 
 /** Each removal would look through all applications, which cannot refuse it. So the trial leaves them out. */
-const tryRemovals = ({ state, usedBytes }: Baseline, dropped: readonly Step[]): Result<null> =>
+const tryRemovals = ({ state, usedBytes }: PlanBaseline, dropped: readonly ApplyStep[]): Result<null> =>
   tryAll(
     { state: { ...state, applications: new Map() }, usedBytes },
     dropped.map((step) => ['remove', step]),
@@ -130,7 +130,7 @@ function checkFieldLevels(state: MetadataState, { application, remove }: Applica
 }
 
 /** Plans the topics. A topic is warned about when it gets its place, or when its application changes its class. */
-function topicSteps(planning: Planning, application: ApplicationDeclaration): Result<Step>[] {
+function topicSteps(planning: Planning, application: ApplicationDeclaration): Result<ApplyStep>[] {
   const { state, cluster, former } = planning;
   const notesOf = placementNotes(state, cluster, application);
   const isReclassed = former?.class !== application.class || former.businessLine !== application.businessLine;
@@ -150,16 +150,16 @@ function topicSteps(planning: Planning, application: ApplicationDeclaration): Re
   });
 }
 
-export const isChange = ({ change }: Step): boolean =>
+export const isChange = ({ change }: ApplyStep): boolean =>
   change.action !== 'update' || change.fields.length + change.notes.length > 0;
 
 /** The steps in their order. If anything is to be created or changed, the first step stores the application. */
 export function planApplication(
-  baseline: Baseline,
+  baseline: PlanBaseline,
   cluster: string,
   request: ApplicationRequest,
   author: Planning['author'],
-): Result<Step[]> {
+): Result<ApplyStep[]> {
   const { state } = baseline;
   const { application } = request;
   for (const checked of [checkFieldLevels(state, request), checkWithdrawals(request)])

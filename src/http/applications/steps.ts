@@ -8,7 +8,7 @@ import type { ApplyCommand } from '../../core/state/applications/transaction.ts'
 import type { MetadataState } from '../../core/state/state.ts';
 
 /** One line of the plan, with the commands that carry it out. `sets` are the broker sets that have to apply them. */
-export type Step = {
+export type ApplyStep = {
   readonly change: ApplicationChange;
   readonly commands: readonly ApplyCommand[];
   readonly sets: readonly string[];
@@ -19,7 +19,7 @@ export type ApplicationPlan = {
   readonly state: MetadataState;
   readonly cluster: string;
   readonly application: ApplicationDeclaration;
-  readonly steps: readonly Step[];
+  readonly steps: readonly ApplyStep[];
 };
 
 export type Planning = {

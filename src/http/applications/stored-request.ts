@@ -23,7 +23,7 @@ import { canonicalJson } from '../../core/state/tagged-json.ts';
 import type { Caller, HttpListenerPorts } from '../endpoint.ts';
 import { baselineOf, type CheckedPlan, type PlanAuthor } from './checked-plan.ts';
 import { batchesOf } from './log-entries.ts';
-import { Trial } from './trial.ts';
+import { DryRun } from './trial.ts';
 
 const ID_BYTES = 6;
 
@@ -163,7 +163,7 @@ export function requestFor(
     apply: JSON.stringify(stored),
     decision: null,
   };
-  const tried = new Trial(baselineOf(ports)).run({ type: 'request.add', request });
+  const tried = new DryRun(baselineOf(ports)).run({ type: 'request.add', request });
   return tried.ok ? accepted({ request, isNew: true }) : tried;
 }
 

@@ -23,11 +23,11 @@ import { reachText } from '../../reports/message-life.ts';
 import { remarksOnChange, remarksOnRocketmq } from '../change-plans/remarks.ts';
 import { keyOf, parsePart, withFieldNamed } from '../endpoint.ts';
 import { brokerSetsOf } from '../endpoints/rocketmq-groups.ts';
-import { type TopicSettings, topicDeclaration } from './declarations.ts';
+import { type DeclaredTopicSettings, topicDeclaration } from './declarations.ts';
 import { withdrawalWarning } from './grant-checks.ts';
-import { actionOf, differences, differs, type Planning, type Step } from './steps.ts';
+import { type ApplyStep, actionOf, differences, differs, type Planning } from './steps.ts';
 
-type TopicRecord = TopicSettings['record'];
+type TopicRecord = DeclaredTopicSettings['record'];
 
 /** All that differs between the two records of a topic. */
 const RULES = {
@@ -84,8 +84,8 @@ function wantedTopic(
   planning: Planning,
   topic: PlacedTopic,
   record: TopicRecord,
-  held: TopicSettings | null,
-): TopicSettings {
+  held: DeclaredTopicSettings | null,
+): DeclaredTopicSettings {
   const { name, labels = {}, retention, permission, order, near, attributes } = topic;
   const inherited = RULES[record].inheritedNear(planning.state, name);
   const fresh = {
@@ -94,7 +94,7 @@ function wantedTopic(
     near: inherited ?? 'prefer',
     attributes: {},
   } as const;
-  const traits = patched<TopicSettings['traits']>(held?.traits ?? fresh, {
+  const traits = patched<DeclaredTopicSettings['traits']>(held?.traits ?? fresh, {
     permission,
     order,
     near,
@@ -105,8 +105,8 @@ function wantedTopic(
 
 function checkOnSets(
   { state, cluster }: Planning,
-  { name, retention }: TopicSettings,
-  held: TopicSettings | null,
+  { name, retention }: DeclaredTopicSettings,
+  held: DeclaredTopicSettings | null,
 ): Result<null> {
   if (retention !== undefined)
     return refused('invalidRequest', 'RocketMQ brokers have one retention for all their topics.', {
@@ -125,7 +125,7 @@ function checkOnSets(
  */
 function checkRouteIsFree(
   { state, cluster }: Planning,
-  { record, name, layout }: TopicSettings,
+  { record, name, layout }: DeclaredTopicSettings,
 ): Result<null> {
   const setBehind = (group: string) => state.externalClusters.get(keyOf({ cluster }, group))?.brokerSet ?? [];
   const sets: readonly string[] = record === 'topic' ? groupsOf(layout).flatMap(setBehind) : groupsOf(layout);
@@ -140,7 +140,11 @@ function checkRouteIsFree(
   return accepted(null);
 }
 
-function checkTopic(planning: Planning, wanted: TopicSettings, held: TopicSettings | null): Result<null> {
+function checkTopic(
+  planning: Planning,
+  wanted: DeclaredTopicSettings,
+  held: DeclaredTopicSettings | null,
+): Result<null> {
   const { record, name, layout, traits } = wanted;
   const isNewLayout = held === null || !isSameLayout(held.layout, layout);
   if (isNewLayout && layout.some(({ readQueues, writeQueues }) => readQueues < writeQueues))
@@ -166,15 +170,15 @@ function checkTopic(planning: Planning, wanted: TopicSettings, held: TopicSettin
   return refused('invalidRequest', why, { field });
 }
 
-const settingsOf = ({ owner, labels, retention }: TopicSettings) => ({ owner, labels, retention });
+const settingsOf = ({ owner, labels, retention }: DeclaredTopicSettings) => ({ owner, labels, retention });
 
-const queuesOf = (cluster: string, { layout }: TopicSettings) =>
+const queuesOf = (cluster: string, { layout }: DeclaredTopicSettings) =>
   layout.map((one) => ({ ...one, group: keyOf({ cluster }, one.group) }));
 
 function topicCommands(
   { cluster, author }: Planning,
-  wanted: TopicSettings,
-  held: TopicSettings | null,
+  wanted: DeclaredTopicSettings,
+  held: DeclaredTopicSettings | null,
 ): ApplyCommand[] {
   const { owner, labels, retention, traits } = wanted;
   const named = { cluster, name: topicName(wanted.name) };
@@ -196,8 +200,8 @@ function topicCommands(
 
 function rocketmqTopicCommands(
   { author }: Planning,
-  wanted: TopicSettings,
-  held: TopicSettings | null,
+  wanted: DeclaredTopicSettings,
+  held: DeclaredTopicSettings | null,
 ): ApplyCommand[] {
   const { name, owner, labels } = wanted;
   const { near, ...traits } = wanted.traits;
@@ -220,7 +224,7 @@ function rocketmqTopicCommands(
   return commands;
 }
 
-const shown = (topic: TopicSettings) => ({
+const shown = (topic: DeclaredTopicSettings) => ({
   queues: layoutText(topic.layout.toSorted(byText(({ group }) => group))),
   ...topic.traits,
   ...settingsOf(topic),
@@ -229,8 +233,8 @@ const shown = (topic: TopicSettings) => ({
 /** What the plan says about a topic that gets other queues. */
 function remarksOnQueues(
   { state, cluster }: Planning,
-  wanted: TopicSettings,
-  held: TopicSettings,
+  wanted: DeclaredTopicSettings,
+  held: DeclaredTopicSettings,
 ): Pick<ApplicationChange, 'notes' | 'closesOn'> {
   const topic = findTopic(state, cluster, topicName(wanted.name));
   const { notes, warnings, closesOn } =
@@ -242,7 +246,7 @@ function remarksOnQueues(
 
 function checkStopRule(
   { state, cluster }: Planning,
-  { record, layout }: TopicSettings,
+  { record, layout }: DeclaredTopicSettings,
   limits: PlacedTopic['limits'],
 ): Result<null> {
   if (limits?.stopWritesForMs === undefined) return accepted(null);
@@ -282,7 +286,7 @@ export function retentionNotes(planning: Planning, topic: PlacedTopic): string[]
   return KINDS[kind].trimsAcknowledged ? [reachText(retentionOf(topic))] : [];
 }
 
-export function topicStep(planning: Planning, topic: PlacedTopic): Result<Step> {
+export function topicStep(planning: Planning, topic: PlacedTopic): Result<ApplyStep> {
   const { state, cluster, former } = planning;
   const { name } = topic;
   const found = recordOf(planning, layoutOf(topic));

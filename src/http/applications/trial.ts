@@ -12,7 +12,7 @@ import { FIELD_NAMES, type MetadataState, type MutableMetadata } from '../../cor
  * The state that a plan starts from. `usedBytes` is how much of the byte budget that state uses, if this is
  * known.
  */
-export type Baseline = { readonly state: MetadataState; readonly usedBytes: ShareBytes | undefined };
+export type PlanBaseline = { readonly state: MetadataState; readonly usedBytes: ShareBytes | undefined };
 
 /**
  * Returns a copy of the state in which each map is copied on its first access. The maps' values are
@@ -39,11 +39,11 @@ function lazyCopyOf(state: MetadataState): MutableMetadata {
  * A dry run of commands. Use it within one turn of the event loop, because it copies the node's state lazily,
  * and that state may change between turns.
  */
-export class Trial {
+export class DryRun {
   readonly #store: MutableMetadata;
   readonly #budget: StateBudget;
 
-  constructor({ state, usedBytes }: Baseline) {
+  constructor({ state, usedBytes }: PlanBaseline) {
     this.#store = lazyCopyOf(state);
     this.#budget = StateBudget.forTrial(this.#store, usedBytes);
   }
@@ -59,7 +59,7 @@ export class Trial {
    * Returns the state after the commands. Every map is copied now, so the result stays valid when the node's
    * state changes.
    */
-  result(): Baseline {
+  result(): PlanBaseline {
     return { state: { ...this.#store }, usedBytes: this.#budget.used() };
   }
 }

@@ -9,7 +9,7 @@ import { unusedRetentionWarnings } from '../change-plans/kept-messages.ts';
 import { GROUPS_ASKED, stockMembersOf } from '../change-plans/stock-members.ts';
 import { type HttpListenerPorts, keyOf } from '../endpoint.ts';
 import { placed } from './placement.ts';
-import type { ApplicationPlan, Step } from './steps.ts';
+import type { ApplicationPlan, ApplyStep } from './steps.ts';
 
 const MEMBERS_NAMED = 3;
 const WHO_OBEYS = "Only the SDK, the gateway and pollux's Java library for RocketMQ keep to it.";
@@ -35,7 +35,7 @@ async function limitWarnings(
   const external = views.find(({ places }) => places.some(({ kind }) => KINDS[kind].listsStockConsumers));
   if (external === undefined) {
     // The brokers can be asked only about a declared topic. The SDK reads no other, so these members are stock ones.
-    const isAdopted = (kind: Step['change']['kind'], names: readonly string[]): boolean =>
+    const isAdopted = (kind: ApplyStep['change']['kind'], names: readonly string[]): boolean =>
       steps.some(
         ({ change }) => change.kind === kind && change.action === 'adopt' && names.includes(change.name),
       );

@@ -33,7 +33,7 @@ import {
 } from '../../core/primitives/identifiers.ts';
 import { pageOf } from '../../core/primitives/pages.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
-import type { Inspection } from '../../core/promotion/control.ts';
+import type { ServerInspection } from '../../core/promotion/control.ts';
 import { publishedWaitCount, timeFenceOf } from '../../core/promotion/write-rule.ts';
 import { type WriteTerms, writeTermsOf } from '../../core/routing/route.ts';
 import { checkLevels } from '../../core/state/command-rule.ts';
@@ -266,7 +266,7 @@ const inspectionView = ({
   audience: _inTheWarnings,
   asFound: _forTheRelease,
   ...inspection
-}: Inspection): InspectionAnswer => ({
+}: ServerInspection): InspectionAnswer => ({
   ...inspection,
   report: reportView(inspection.report),
   keys: inspection.keys.toString(),

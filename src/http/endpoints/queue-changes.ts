@@ -19,9 +19,9 @@ import { unusedRetentionWarnings } from '../change-plans/kept-messages.ts';
 import { closingOf, remarksOnChange } from '../change-plans/remarks.ts';
 import {
   type Caller,
+  type EndpointOutcome,
   type HttpListenerPorts,
   keyOf,
-  type Outcome,
   propose,
   readBarrier,
   requireTopic,
@@ -61,7 +61,7 @@ async function beginOnTopic({
   by,
   caller,
   ports,
-}: BeginCall): Promise<Outcome<QueueChangePlan>> {
+}: BeginCall): Promise<EndpointOutcome<QueueChangePlan>> {
   const found = requireTopic(ports.nodeApi.state(), query.cluster, parameters.topic);
   if (!found.ok) return found;
   const topic = found.value;

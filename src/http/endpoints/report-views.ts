@@ -23,11 +23,11 @@ import {
 } from '../../core/state/rotations/report-queries.ts';
 import type {
   Pause,
-  Report,
   ReportedMove,
   ReportRow,
+  RotationStep,
   RotationTerms,
-  Step,
+  StoredDrillReport,
   Totals,
 } from '../../core/state/rotations/report-state.ts';
 import type { MetadataState } from '../../core/state/state.ts';
@@ -39,7 +39,7 @@ export const termsView = (terms: RotationTerms): NonNullable<DrillReport['terms'
 });
 
 /** `step.pausedMs` holds only finished pauses. For a step that ended during the current pause, add the overlap. */
-function stepView(step: Step, pause: Pause | null): ReportStep {
+function stepView(step: RotationStep, pause: Pause | null): ReportStep {
   const { startedWallMs, endedWallMs } = step;
   const lastingMs =
     pause === null || endedWallMs === null ? 0 : overlapMs(step, pause.sinceWallMs, endedWallMs);
@@ -89,7 +89,7 @@ const groupView = (row: ReportRow, idcs: readonly SiteName[]): ReportGroup => ({
 
 const sentence = (text: string): string => (text.endsWith('.') ? text : `${text}.`);
 
-function stepText({ kind, idc, state, groups, moved }: Step): string {
+function stepText({ kind, idc, state, groups, moved }: RotationStep): string {
   if (state === 'waiting') return `The ${kind} of ${idc} comes next.`;
   if (kind === 'hold') return `Holding ${idc} evacuated.`;
   const doing = kind === 'evacuation' ? 'Evacuating' : 'Returning into';
@@ -108,7 +108,7 @@ function pauseText({ cause, by, detail }: Pause, terms: RotationTerms | null): s
   return `${sentence(`Paused: ${detail}`)} It goes on ${goesOn}${turns}.`;
 }
 
-const abortText = ({ by, reason }: NonNullable<Report['abort']>): string =>
+const abortText = ({ by, reason }: NonNullable<StoredDrillReport['abort']>): string =>
   sentence(`Aborted by ${by}${reason === '' ? '' : `: ${reason}`}`);
 
 function lossText({ lostBytes }: Totals): string {
@@ -117,7 +117,11 @@ function lossText({ lostBytes }: Totals): string {
   return `At most ${sizeText(Number(lostBytes))} of acknowledged writes were lost.`;
 }
 
-function mastersText(report: Report, { away, groups }: Totals, rows: readonly ReportRow[]): string {
+function mastersText(
+  report: StoredDrillReport,
+  { away, groups }: Totals,
+  rows: readonly ReportRow[],
+): string {
   if (!isRotation(report)) return `${report.steps[0]?.moved} of ${counted(groups, 'master')} moved.`;
   if (away === 0) return 'Every master is where it began.';
   const home = rows.find((row) => isAway(row) && row.latest?.site !== row.began.site)?.began.site;
@@ -125,7 +129,7 @@ function mastersText(report: Report, { away, groups }: Totals, rows: readonly Re
   return `${counted(away, 'master is not where it began', 'masters are not where they began')}${next}.`;
 }
 
-function headlineOf(report: Report, totals: Totals, rows: readonly ReportRow[]): string {
+function headlineOf(report: StoredDrillReport, totals: Totals, rows: readonly ReportRow[]): string {
   const { outcome, abort, steps, terms } = report;
   const step = steps[currentStep(report)];
   const pause = lastingPause(report);
@@ -145,21 +149,22 @@ function headlineOf(report: Report, totals: Totals, rows: readonly ReportRow[]):
   return `${end} ${mastersText(report, totals, rows)} ${lossText(totals)}`;
 }
 
-function stateOf(report: Report): ReportSummary['state'] {
+function stateOf(report: StoredDrillReport): ReportSummary['state'] {
   if (report.outcome !== 'running') return report.outcome;
   if (lastingPause(report) !== null) return 'paused';
   return report.abort === null ? 'running' : 'goingBack';
 }
 
-const rowsOf = (state: MetadataState, { archive }: Report): readonly ReportRow[] =>
+const rowsOf = (state: MetadataState, { archive }: StoredDrillReport): readonly ReportRow[] =>
   archive?.rows ?? [...state.reportRows.values()];
 
-export function reportSummaryView(state: MetadataState, report: Report): ReportSummary {
+export function reportSummaryView(state: MetadataState, report: StoredDrillReport): ReportSummary {
   const { id, kind, by, window, startedWallMs, endedWallMs, abort } = report;
   const rows = rowsOf(state, report);
   const totals = report.archive?.totals ?? totalsOf(rows, idcsOf(state));
   const pause = lastingPause(report);
-  const isGuess = ({ groups }: Step): boolean => groups > 0 && rows.some(({ isUnmeasured }) => isUnmeasured);
+  const isGuess = ({ groups }: RotationStep): boolean =>
+    groups > 0 && rows.some(({ isUnmeasured }) => isUnmeasured);
   const steps = report.steps.map((step) => ({
     ...stepView(step, pause),
     ...(isGuess(step) && { predictedMs: null }),
@@ -194,7 +199,7 @@ export function newestRotationView(state: MetadataState): ReportSummary | null {
   return rotation === undefined ? null : reportSummaryView(state, rotation);
 }
 
-export function reportView(state: MetadataState, report: Report): DrillReport {
+export function reportView(state: MetadataState, report: StoredDrillReport): DrillReport {
   const summary = reportSummaryView(state, report);
   const idcs = idcsOf(state);
   const evacuated = report.steps

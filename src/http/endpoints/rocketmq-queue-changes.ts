@@ -14,7 +14,7 @@ import { beginningOf, currentLayout, layoutAfterAbort } from '../../core/state/r
 import { requireRocketmqTopic } from '../../core/state/rocketmq/topic-queries.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import { remarksOnRocketmq } from '../change-plans/remarks.ts';
-import { type HttpListenerPorts, type Outcome, propose } from '../endpoint.ts';
+import { type EndpointOutcome, type HttpListenerPorts, propose } from '../endpoint.ts';
 
 type Call = { readonly by: string; readonly ports: HttpListenerPorts };
 
@@ -35,7 +35,7 @@ export async function beginOnRocketmq(
   topicName: string,
   request: QueueRequest<GroupName>,
   { plan: isPlan, unsafe }: { readonly plan: boolean; readonly unsafe: boolean },
-): Promise<Outcome<QueueChangePlan>> {
+): Promise<EndpointOutcome<QueueChangePlan>> {
   if (unsafe)
     return refused('invalidRequest', 'Only a move to or from an external cluster can be unsafe.', {
       field: 'unsafe',

@@ -7,8 +7,8 @@ import type { NodeApi } from '../../core/node/node-api.ts';
 import { viewsOf } from '../../core/node/views.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { Steps } from '../../core/primitives/steps.ts';
-import type { Failure } from '../../core/what-if/aftermath.ts';
-import { forecast, type Row } from '../../core/what-if/forecast.ts';
+import type { AssumedFailure } from '../../core/what-if/aftermath.ts';
+import { type ForecastRow, forecast } from '../../core/what-if/forecast.ts';
 import { withKafka } from '../../core/what-if/kafka.ts';
 import { UNTOUCHED } from '../../core/what-if/outlook.ts';
 import { masterIn, namesOf, presentOf, type ServerView } from '../../core/what-if/present.ts';
@@ -22,7 +22,7 @@ type Query = z.output<typeof ENDPOINTS.whatIf.query>;
 
 const placed = ({ id, site }: ServerView) => ({ id, site });
 
-function rowView(row: Row): GroupForecastAnswer {
+function rowView(row: ForecastRow): GroupForecastAnswer {
   const { view, outcome, cause, detail, order, pauseMs, degraded, loss, command, race, nextMaster } = row;
   const { cluster, name: group } = namesOf(view);
   const master = masterIn(view);
@@ -48,7 +48,7 @@ function rowView(row: Row): GroupForecastAnswer {
 function* answer(
   { nodeApi, clock, provenRate }: HttpListenerPorts,
   query: Query,
-): Steps<Result<WhatIfAnswer & { readonly failure: Failure }>> {
+): Steps<Result<WhatIfAnswer & { readonly failure: AssumedFailure }>> {
   const views = yield* viewsOf(nodeApi);
   const { node, leader } = nodeApi.status();
   const { wallMs } = clock.now();
@@ -94,7 +94,7 @@ async function inSlices<Value>({ clock, timers }: HttpListenerPorts, steps: Step
 async function withExternalClusters(
   { nodeApi, governance }: HttpListenerPorts,
   ofGroups: WhatIfAnswer,
-  failure: Failure,
+  failure: AssumedFailure,
   limit: number,
 ): Promise<WhatIfAnswer> {
   const { externalClusters, sites } = nodeApi.state();

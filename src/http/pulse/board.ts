@@ -34,10 +34,10 @@ import {
   kindOf,
   levelOf,
   ownerOf,
+  type PulseSubject,
   type RowTrouble,
   rowOf,
   type Seen,
-  type Subject,
   serversOf,
   troublesOf,
 } from './rows.ts';
@@ -49,7 +49,7 @@ type Entry = {
   readonly key: GroupKey;
   /** A unique sort key that puts `orders-2` before `orders-10`. */
   readonly nameKey: string;
-  subject: Subject;
+  subject: PulseSubject;
   judgedMs: number;
   /** The number of the last refresh that found the group in the state. */
   round: number;
@@ -111,14 +111,14 @@ function* visit(entries: readonly Entry[], look: (entry: Entry) => void): Steps<
   }
 }
 
-function setNamed({ brokerSets, namedSets }: MetadataState, name: GroupName): Subject | null {
+function setNamed({ brokerSets, namedSets }: MetadataState, name: GroupName): PulseSubject | null {
   const controlled = brokerSets.get(name);
   const named = namedSets.get(name);
   if (controlled !== undefined) return { kind: 'brokerSet', value: controlled };
   return named === undefined ? null : { kind: 'routesOnly', value: named };
 }
 
-function* subjectsOf({ groups, brokerSets, namedSets }: MetadataState): Generator<Subject> {
+function* subjectsOf({ groups, brokerSets, namedSets }: MetadataState): Generator<PulseSubject> {
   for (const value of groups.values()) yield { kind: 'group', value };
   for (const value of brokerSets.values()) yield { kind: 'brokerSet', value };
   for (const value of namedSets.values())
@@ -126,13 +126,13 @@ function* subjectsOf({ groups, brokerSets, namedSets }: MetadataState): Generato
 }
 
 /** Looks the group or broker set up in the current state; null if it was removed. */
-function current(state: MetadataState, { kind, value }: Subject): Subject | null {
+function current(state: MetadataState, { kind, value }: PulseSubject): PulseSubject | null {
   if (kind !== 'group') return setNamed(state, value.name);
   const group = state.groups.get(value.key);
   return group === undefined ? null : { kind, value: group };
 }
 
-function newEntry(subject: Subject): Entry {
+function newEntry(subject: PulseSubject): Entry {
   const key = keyOfSubject(subject);
   const name = subject.value.name.toLowerCase().replace(/\d+/g, (digits) => digits.padStart(10, '0'));
   return {
@@ -157,7 +157,7 @@ function newEntry(subject: Subject): Entry {
 }
 
 /** The ids and addresses of a group's or broker set's servers, for the search. */
-function serverWords({ kind, value }: Subject): string[] {
+function serverWords({ kind, value }: PulseSubject): string[] {
   if (kind === 'group')
     return value.replicas.flatMap(({ id, endpoints }) => [id, endpoints.client, endpoints.announced ?? '']);
   if (kind === 'routesOnly') return [...value.addresses.values()];
@@ -274,7 +274,7 @@ export class GroupBoard {
     return { groups: yield* this.#page(found, query), total: found.length, stale: !nodeApi.isCurrent() };
   }
 
-  #entryOf(subject: Subject, position: number): Entry {
+  #entryOf(subject: PulseSubject, position: number): Entry {
     const asBefore = this.#inOrder[position];
     if (asBefore?.subject.value === subject.value) return asBefore;
     const id = subject.kind === 'group' ? subject.value.key : subject.value.name;
@@ -348,7 +348,7 @@ export class GroupBoard {
   }
 
   /** Evaluates one group, and returns the amount of work for time slicing. */
-  #judge(entry: Entry, subject: Subject, present: Present, nowMs: number): number {
+  #judge(entry: Entry, subject: PulseSubject, present: Present, nowMs: number): number {
     const seen = this.#seen(present);
     const isSame = entry.subject.value === subject.value;
     const servers = serversOf(subject, seen.figures);

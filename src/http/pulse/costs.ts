@@ -12,12 +12,12 @@ import type { BrokerGroup } from '../../core/state/state.ts';
 import { costOfNextFailure } from '../../core/what-if/next-failure.ts';
 import type { Present, View } from '../../core/what-if/present.ts';
 import { PULSE_LIMITS } from './limits.ts';
-import type { Seen, Subject } from './rows.ts';
+import type { PulseSubject, Seen } from './rows.ts';
 
 type NextFailure = PulseGroup['nextFailure'];
 
 const viewOf = (
-  subject: Subject,
+  subject: PulseSubject,
   servers: readonly ServerFigures[],
   { state, figures }: Seen,
 ): View | null =>
@@ -99,7 +99,7 @@ export class FailureCosts {
    * Returns the forecast that all groups with this layout share, so its text may name another group's servers. Returns
    * `later` if this pass has used up its time budget.
    */
-  costOf(subject: Subject, servers: readonly ServerFigures[], seen: Seen): NextFailure | 'later' {
+  costOf(subject: PulseSubject, servers: readonly ServerFigures[], seen: Seen): NextFailure | 'later' {
     const view = viewOf(subject, servers, seen);
     if (view === null) return null;
     const layout = layoutOf(view, servers, seen);
@@ -116,7 +116,7 @@ export class FailureCosts {
    * A forecast with this group's own text. A cached one is used only if its cost is `nothing`, because the texts of
    * other costs name servers.
    */
-  inWords(subject: Subject, servers: readonly ServerFigures[], seen: Seen): NextFailure {
+  inWords(subject: PulseSubject, servers: readonly ServerFigures[], seen: Seen): NextFailure {
     const view = viewOf(subject, servers, seen);
     if (view === null) return null;
     const shared = this.#byLayout.get(layoutOf(view, servers, seen));

@@ -21,23 +21,24 @@ import type { BrokerGroup, MetadataState } from '../../core/state/state.ts';
 import type { Present } from '../../core/what-if/present.ts';
 
 /** A group or broker set from the replicated state. Every change replaces the object. */
-export type Subject =
+export type PulseSubject =
   | { readonly kind: 'group'; readonly value: BrokerGroup }
   | { readonly kind: 'brokerSet'; readonly value: BrokerSet }
   | { readonly kind: 'routesOnly'; readonly value: NamedSet };
 
-export const keyOfSubject = ({ kind, value }: Subject): GroupKey =>
+export const keyOfSubject = ({ kind, value }: PulseSubject): GroupKey =>
   kind === 'routesOnly' ? groupKey(value.cluster, value.name) : value.key;
 
-export const kindOf = (subject: Subject): PulseGroup['kind'] =>
+export const kindOf = (subject: PulseSubject): PulseGroup['kind'] =>
   subject.kind === 'group' ? subject.value.kind : 'rocketmq';
 
-export const ownerOf = (subject: Subject): string => (subject.kind === 'group' ? subject.value.owner : '');
+export const ownerOf = (subject: PulseSubject): string =>
+  subject.kind === 'group' ? subject.value.owner : '';
 
-export const serversOf = (subject: Subject, figures: GroupFigures): readonly ServerFigures[] =>
+export const serversOf = (subject: PulseSubject, figures: GroupFigures): readonly ServerFigures[] =>
   subject.kind === 'group' ? figures.ofGroup(subject.value) : figures.ofBrokerSet(subject.value.name);
 
-function troubleOfState({ kind, value }: Subject): Trouble | null {
+function troubleOfState({ kind, value }: PulseSubject): Trouble | null {
   switch (kind) {
     case 'group':
       return groupTrouble(value);
@@ -54,7 +55,7 @@ function troubleOfState({ kind, value }: Subject): Trouble | null {
 /** A problem, with the text that a row shows for it. */
 export type RowTrouble = { readonly isCritical: boolean; readonly text: string };
 
-export function troublesOf(subject: Subject, servers: readonly ServerFigures[]): RowTrouble[] {
+export function troublesOf(subject: PulseSubject, servers: readonly ServerFigures[]): RowTrouble[] {
   const ofState = troubleOfState(subject);
   const troubles = ofState === null ? [] : [{ isCritical: ofState.isCritical, text: ofState.what }];
   for (const { health, lag } of servers) {
@@ -124,7 +125,7 @@ const standingOfSet = (set: BrokerSet | null, hasMaster: boolean, { state }: See
   coolingDownUntilWallMs: null,
 });
 
-function standingOf({ kind, value }: Subject, seen: Seen): Standing {
+function standingOf({ kind, value }: PulseSubject, seen: Seen): Standing {
   if (kind === 'group') return standingOfGroup(value, seen);
   return kind === 'brokerSet'
     ? standingOfSet(value, value.master !== null, seen)
@@ -149,7 +150,7 @@ const serverView = ({
 
 /** Builds the row of one group or broker set. `alerts` must hold only the alerts of this group. */
 export function rowOf(
-  subject: Subject,
+  subject: PulseSubject,
   servers: readonly ServerFigures[],
   alerts: readonly Alert[],
   seen: Seen,

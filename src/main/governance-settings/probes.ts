@@ -1,7 +1,7 @@
 /** The section `governance.probes` of the configuration file. */
 import { z } from 'zod';
 import { INSPECTION_LIMITS } from '../../core/topics/inspection/limits.ts';
-import type { ProbeSettings } from '../../worker/inspection/settings.ts';
+import type { ProbeMessageSettings } from '../../worker/inspection/settings.ts';
 
 export const probesSection = z
   .strictObject({
@@ -26,7 +26,7 @@ export const probesSection = z
   .prefault({})
   .describe('The probe messages that nodes write to the masters and read back, to measure latency.');
 
-export const probeSettingsOf = (section: z.output<typeof probesSection>): ProbeSettings => ({
+export const probeSettingsOf = (section: z.output<typeof probesSection>): ProbeMessageSettings => ({
   everyMs: section.enabled ? section.intervalSeconds * 1_000 : null,
   slowMs: section.slowMs,
   probesAllSets: section.brokerSets === 'all',

@@ -24,7 +24,7 @@ export type CutReason = keyof typeof CUT_MEANINGS;
  * The measurements of a connection that only its protocol handler can supply. The budget reads the number of unsent
  * bytes from the socket itself.
  */
-export type Meter = {
+export type ConnectionMeter = {
   heldBytes(): number;
   /** True while a request has partly arrived, and the listener waits for the rest. */
   awaitsRest(): boolean;
@@ -73,7 +73,7 @@ type Host = {
 
 type Entry = {
   readonly socket: Socket;
-  readonly meter: Meter;
+  readonly meter: ConnectionMeter;
   readonly host: Host;
   readonly admittedAtCheck: number;
   isOpen: boolean;
@@ -129,7 +129,7 @@ export class ConnectionBudget {
    * Starts to count a new connection. At the connection limit it closes another one to make room, or else closes
    * this socket and returns null.
    */
-  admit(socket: Socket, meter: Meter): Account | null {
+  admit(socket: Socket, meter: ConnectionMeter): Account | null {
     const address = socket.remoteAddress ?? '';
     if (this.#entries.size >= this.#options.mostConnections()) {
       const dispensable = this.#dispensable((this.#hosts.get(address)?.all.size ?? 0) + 1);
@@ -168,7 +168,7 @@ export class ConnectionBudget {
     };
   }
 
-  #add(address: string, socket: Socket, meter: Meter): Entry {
+  #add(address: string, socket: Socket, meter: ConnectionMeter): Entry {
     const host = this.#hosts.get(address) ?? { address, all: new Set(), unused: new Set(), bytes: 0 };
     const entry: Entry = {
       socket,

@@ -3,7 +3,7 @@
  * moment, and its TLS handshake counts as a partly received request.
  */
 import type { Socket } from 'node:net';
-import type { Account, ListenerGuard, Meter } from './budget.ts';
+import type { Account, ConnectionMeter, ListenerGuard } from './budget.ts';
 import {
   Handshaker,
   type ListenerTls,
@@ -18,7 +18,7 @@ type EntranceOptions = PlainAnswers & {
   readonly tls: ListenerTls | null;
   readonly guard: ListenerGuard;
   /** Serves a connection whose handshake, if any, is done, and returns how to measure it. */
-  readonly serve: (stream: Socket, account: Account) => Pick<Meter, 'heldBytes' | 'awaitsRest'>;
+  readonly serve: (stream: Socket, account: Account) => Pick<ConnectionMeter, 'heldBytes' | 'awaitsRest'>;
   /** By default a refusal is counted and logged as a refused login. */
   readonly onRefused?: (socket: Socket, refusal: TlsRefusal) => void;
   /** Judges the first byte of a connection without TLS. If it returns false, the connection is closed. */

@@ -24,7 +24,7 @@ export const FRAME = {
   bulk: 20,
 } as const;
 
-export type FrameReader = {
+export type PeerFrameReader = {
   push(piece: Buffer): void;
   /** The next whole payload; null until more arrives; `bad` for a length that is not allowed, after which nothing follows. */
   next(): Buffer | null | 'bad';
@@ -32,7 +32,7 @@ export type FrameReader = {
   setLimit(bytes: number): void;
 };
 
-export function createFrameReader(initialLimitBytes: number): FrameReader {
+export function createFrameReader(initialLimitBytes: number): PeerFrameReader {
   let limitBytes = initialLimitBytes;
   let rest: Buffer = EMPTY;
   /** A payload that spans several pieces, and how much of it has arrived. */

@@ -22,7 +22,7 @@ function parsed(address: string): PeerAddress {
   return { host, port: Number(port) };
 }
 
-export class Roster {
+export class PeerRoster {
   readonly #self: NodeName;
   readonly #configured: ReadonlyMap<NodeName, PeerAddress>;
   readonly #known: () => KnownMembers;

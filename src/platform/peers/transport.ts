@@ -20,7 +20,7 @@ import { PEER_TIMING, type PeerAddress, type PeerTiming, type PeerTls } from './
 import { FRAME, fitsIntoFrame, frameOf } from './frames.ts';
 import type { Hello } from './handshake.ts';
 import { PeerLink, type PeerLinkStatus } from './link.ts';
-import { type KnownMembers, Roster } from './roster.ts';
+import { type KnownMembers, PeerRoster } from './roster.ts';
 
 /**
  * An append that only announces a commit can wait until clients have their answers, and is then often written together
@@ -139,7 +139,7 @@ class Transport implements TcpTransport {
   readonly #instance = randomBytes(16).toString('hex');
   readonly #links = new Map<NodeName, PeerLink>();
   readonly #handlers: Handlers = { message: () => undefined, bulk: () => undefined };
-  readonly #roster: Roster;
+  readonly #roster: PeerRoster;
   readonly #acceptor: PeerAcceptor;
   readonly #server = createServer({ noDelay: true }, (socket) => this.#acceptor.accept(socket));
   /** The members that the links were last adjusted to. */
@@ -150,7 +150,7 @@ class Transport implements TcpTransport {
     this.#options = options;
     this.#membership = options.membership ?? UNCHANGING;
     this.#timing = { ...PEER_TIMING, ...options.timing };
-    this.#roster = new Roster(node, options.peers, this.#membership.known);
+    this.#roster = new PeerRoster(node, options.peers, this.#membership.known);
     this.#members = new Map();
     this.#acceptor = new PeerAcceptor({
       secret,

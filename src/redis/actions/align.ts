@@ -20,7 +20,7 @@ import type { ControlConnection } from '../control-connection.ts';
 import { changeCountOf, type InfoFields, integerField, parseInfo, versionOf } from '../info-report.ts';
 import { setCommand } from '../managed-settings.ts';
 import { readRenamedWrites } from '../needed-commands.ts';
-import { failed, type Step, taken } from '../outcome.ts';
+import { type ActionStep, failed, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
 import { carryUsers, readAccessList, serverUsers } from '../users/server-users.ts';
 import { type ActionContext, expectIncarnation } from './context.ts';
@@ -43,7 +43,7 @@ const dataBytesOf = (fields: InfoFields): number =>
 async function readValues(
   session: ControlConnection,
   names: readonly string[],
-): Promise<Step<SettingValues>> {
+): Promise<ActionStep<SettingValues>> {
   const found = await readSettings(session, names);
   if (!found.ok) return found;
   const sound = [...found.value].filter(
@@ -76,7 +76,7 @@ export async function readProfile(
   context: ActionContext,
   session: ControlConnection,
   further: readonly string[] = [],
-): Promise<Step<ProfileReading>> {
+): Promise<ActionStep<ProfileReading>> {
   // INFO goes first, so that a change which the profile misses is not counted either. A probe then shows a higher
   // count, and the leader checks the server again.
   const [info, entries, settings, renamedWrites] = await Promise.all([
@@ -106,14 +106,14 @@ export async function readProfile(
 }
 
 /** Sets all values with one `CONFIG SET`, so that the server accepts all of them or none. */
-const setValues = async (session: ControlConnection, values: SettingValues): Promise<Step<unknown>> =>
+const setValues = async (session: ControlConnection, values: SettingValues): Promise<ActionStep<unknown>> =>
   Object.keys(values).length === 0 ? taken(null) : session.ask(setCommand(Object.entries(values)));
 
 export async function applyCarry(
   context: ActionContext,
   session: ControlConnection,
   carry: Carry,
-): Promise<Step<unknown>> {
+): Promise<ActionStep<unknown>> {
   const set = await setValues(session, carry.settings);
   return set.ok ? carryUsers(context, session, carry.users ?? []) : set;
 }
@@ -122,7 +122,10 @@ export async function applyCarry(
  * Sends one `CONFIG SET` per setting, so that a value which this Redis version refuses does not block the others. A
  * later check reports the remaining difference.
  */
-export async function setEach(session: ControlConnection, missed: SettingValues): Promise<Step<unknown>> {
+export async function setEach(
+  session: ControlConnection,
+  missed: SettingValues,
+): Promise<ActionStep<unknown>> {
   const answers = await Promise.all(Object.entries(missed).map((pair) => session.ask(setCommand([pair]))));
   return answers.find((answer) => !answer.ok && answer.reason !== 'refused') ?? taken(null);
 }
@@ -132,7 +135,7 @@ export async function lookAtProfile(
   context: ActionContext,
   session: ControlConnection,
   { alignment }: Extract<ControlAction, { kind: 'check' }>,
-): Promise<Step<ProfileReading>> {
+): Promise<ActionStep<ProfileReading>> {
   const caughtUp = await setEach(session, alignment?.missed ?? {});
   return caughtUp.ok ? readProfile(context, session) : caughtUp;
 }
@@ -160,7 +163,7 @@ const OVER_LIMIT = { factor: 1.25, slackBytes: 1024 * 1024 } as const;
 /** A server's own memory limit and eviction policy, and the size of its data. */
 export type MemoryUse = { readonly limits: SettingValues; readonly dataBytes: number };
 
-export async function readMemoryUse(session: ControlConnection): Promise<Step<MemoryUse>> {
+export async function readMemoryUse(session: ControlConnection): Promise<ActionStep<MemoryUse>> {
   const [limits, fields] = await Promise.all([
     readValues(session, ['maxmemory', 'maxmemory-policy']),
     session.info(['memory']),

@@ -9,7 +9,12 @@
 
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { sum } from '../../core/primitives/lists.ts';
-import type { ControlAction, ControlOutcome, Finding, ServerCheck } from '../../core/promotion/control.ts';
+import type {
+  ControlAction,
+  ControlOutcome,
+  ServerCheck,
+  SettingDeviation,
+} from '../../core/promotion/control.ts';
 import type { ServerProfile } from '../../core/promotion/server-profile.ts';
 import {
   type AccessEntry,
@@ -25,12 +30,12 @@ import {
   restrictedRules,
   takesPassword,
 } from '../access-rules.ts';
-import type { Command } from '../connections.ts';
+import type { RedisCommand } from '../connections.ts';
 import { accountCommands, type ControlConnection } from '../control-connection.ts';
 import { counterField } from '../info-report.ts';
 import { FENCED_SETTINGS, MANAGED_SETTINGS, setCommand, timeFenceSettings } from '../managed-settings.ts';
 import { tryNeededCommands } from '../needed-commands.ts';
-import { failed, type Step, type Stop, stop, taken } from '../outcome.ts';
+import { type ActionStep, failed, type Stop, stop, taken } from '../outcome.ts';
 import { keptCommands, mayRun, readSettings } from '../prepare.ts';
 import { writeServerFile } from '../server-file.ts';
 import { renewUsers } from '../users/renewal.ts';
@@ -49,7 +54,7 @@ const WRITES_FILE = ['cmdstat_config|rewrite', 'cmdstat_acl|save'] as const;
 /** Reads the server's counts of file rewrites and OOM errors. `CONFIG RESETSTAT` resets them to 0. */
 async function readCounters(
   session: ControlConnection,
-): Promise<Step<Pick<ServerCheck, 'fileWrites' | 'outOfMemoryErrors'>>> {
+): Promise<ActionStep<Pick<ServerCheck, 'fileWrites' | 'outOfMemoryErrors'>>> {
   const fields = await session.info(['commandstats', 'errorstats']);
   if (!fields.ok) return fields;
   const counter = (name: string): number => counterField(fields.value, name);
@@ -62,7 +67,7 @@ async function readCounters(
 
 type Check = Extract<ControlAction, { kind: 'check' }>;
 /** A deviation, and the commands that repair it. `repair` is empty if no command can. */
-type Deviation = Omit<Finding, 'mended'> & { readonly repair: readonly Command[] };
+type Deviation = Omit<SettingDeviation, 'mended'> & { readonly repair: readonly RedisCommand[] };
 
 const PUT_RIGHT = 'find out who changed it';
 
@@ -78,7 +83,7 @@ const settingsOf = ({ master }: Check): readonly (readonly [string, string])[] =
 async function settingDeviations(
   session: ControlConnection,
   action: Check,
-): Promise<Step<readonly Deviation[]>> {
+): Promise<ActionStep<readonly Deviation[]>> {
   const wanted = settingsOf(action);
   const found = await readSettings(
     session,
@@ -106,7 +111,7 @@ async function rightDeviations(
   { settings, target }: ActionContext,
   session: ControlConnection,
   names: readonly string[],
-): Promise<Step<readonly Deviation[]>> {
+): Promise<ActionStep<readonly Deviation[]>> {
   const deviations: Deviation[] = [];
   for (const name of names.filter((user) => !isPolluxUser(user))) {
     const replicates = await mayRun(session, name, ['PSYNC', '?', '-1']);
@@ -147,7 +152,7 @@ async function rightDeviations(
 async function administratorsAmong(
   session: ControlConnection,
   names: readonly string[],
-): Promise<Step<readonly string[]>> {
+): Promise<ActionStep<readonly string[]>> {
   const administrators: string[] = [];
   for (const name of names.filter((user) => !isPolluxUser(user) && user !== 'default')) {
     const configures = await mayRun(session, name, ['CONFIG', 'REWRITE']);
@@ -187,7 +192,7 @@ async function grantDeviations(
   session: ControlConnection,
   action: Check,
   users: readonly string[],
-): Promise<Step<readonly Deviation[]>> {
+): Promise<ActionStep<readonly Deviation[]>> {
   if (action.master === null) return taken([]);
   const { members, producer } = action.master;
   const { removals, additions } = grantChange(context, users, members, producer);
@@ -217,7 +222,7 @@ async function grantDeviations(
   return taken(deviations);
 }
 
-async function sentinelDeviations(session: ControlConnection): Promise<Step<readonly Deviation[]>> {
+async function sentinelDeviations(session: ControlConnection): Promise<ActionStep<readonly Deviation[]>> {
   const watched = await watchedBySentinel(session);
   if (!watched.ok) return watched;
   if (!watched.value) return taken([]);
@@ -237,7 +242,7 @@ async function lookAround(
   session: ControlConnection,
   action: Check,
   entries: readonly AccessEntry[],
-): Promise<Step<readonly Deviation[]>> {
+): Promise<ActionStep<readonly Deviation[]>> {
   const names = entries.map(({ name }) => name);
   const deviations: Deviation[] = [...standingUserDeviations(context, entries)];
   const looks = [
@@ -258,8 +263,8 @@ async function lookAround(
 async function repair(
   session: ControlConnection,
   deviations: readonly Deviation[],
-): Promise<readonly Finding[]> {
-  const findings: Finding[] = [];
+): Promise<readonly SettingDeviation[]> {
+  const findings: SettingDeviation[] = [];
   for (const { repair: commands, ...finding } of deviations) {
     const mended = commands.length === 0 ? null : await session.transact(commands);
     const refused = mended?.ok === false ? ` (the repair failed: ${mended.detail})` : '';
@@ -276,8 +281,8 @@ async function withLateEvictions(
   session: ControlConnection,
   { master }: Check,
   profile: ServerProfile,
-  findings: readonly Finding[],
-): Promise<Step<ServerProfile>> {
+  findings: readonly SettingDeviation[],
+): Promise<ActionStep<ServerProfile>> {
   if (master !== null || !findings.some(({ what }) => what === 'replica-ignore-maxmemory'))
     return taken(profile);
   const fields = await session.info(['stats']);
@@ -344,7 +349,7 @@ const checked = ({ findings, administrators, ...file }: ServerCheck): ControlOut
   },
 });
 
-const fileNotWritten = ({ code, detail }: Stop): Finding => ({
+const fileNotWritten = ({ code, detail }: Stop): SettingDeviation => ({
   what: 'configuration file',
   expected: 'written again, so that the server boots fenced',
   found: 'not written',
@@ -360,7 +365,7 @@ async function writeFile(
   context: ActionContext,
   session: ControlConnection,
   follows: string,
-): Promise<Step<number>> {
+): Promise<ActionStep<number>> {
   const written = await writeServerFile(context, session, { followed: follows });
   if (!written.ok) return written;
   const opened = await context.session();

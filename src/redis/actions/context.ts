@@ -16,15 +16,15 @@ import {
   replicationUser,
 } from '../access-rules.ts';
 import { type ClientEntry, killCommand, listClients } from '../client-list.ts';
-import type { Command } from '../connections.ts';
-import type { ControlConnection, SessionSettings, SessionTarget } from '../control-connection.ts';
-import { type Step, stop, taken } from '../outcome.ts';
+import type { RedisCommand } from '../connections.ts';
+import type { ControlConnection, ControlConnectionSettings, SessionTarget } from '../control-connection.ts';
+import { type ActionStep, stop, taken } from '../outcome.ts';
 import type { ReadStream } from '../replication-stream.ts';
 import { producerPasswordRules } from '../users/renewal.ts';
 
 export type Blackhole = { readonly host: string; readonly port: number };
 
-export type DriverSettings = SessionSettings & {
+export type DriverSettings = ControlConnectionSettings & {
   /**
    * The operator's own administrator, whose connections end when pollux prepares a server for management; null if
    * there is none.
@@ -44,7 +44,7 @@ export type ActionContext = {
   readonly tails: TailPort | null;
   readonly readStream: ReadStream;
   /** The control connection of this term. It is opened if there is none. */
-  session(): Promise<Step<ControlConnection>>;
+  session(): Promise<ActionStep<ControlConnection>>;
 };
 
 export const blackholeAddress = ({ host, port }: Blackhole): string => `${host}:${port}`;
@@ -55,7 +55,10 @@ export const pause = (timers: TimerPort, delayMs: number): Promise<void> =>
   });
 
 /** The given report, provided that its run id is still the one that the leader expects. */
-export function ofIncarnation(report: Step<ServerReport>, expected: Incarnation): Step<ServerReport> {
+export function ofIncarnation(
+  report: ActionStep<ServerReport>,
+  expected: Incarnation,
+): ActionStep<ServerReport> {
   if (!report.ok || report.value.incarnation === expected) return report;
   return stop('mismatch', 'otherIncarnation', `run id is ${report.value.incarnation}, expected ${expected}`);
 }
@@ -63,7 +66,7 @@ export function ofIncarnation(report: Step<ServerReport>, expected: Incarnation)
 export const expectIncarnation = async (
   session: ControlConnection,
   expected: Incarnation,
-): Promise<Step<ServerReport>> => ofIncarnation(await session.report(), expected);
+): Promise<ActionStep<ServerReport>> => ofIncarnation(await session.report(), expected);
 
 /**
  * Runs a transaction and reads the server afterwards. Both are sent together, which saves a round trip. Commands of
@@ -71,8 +74,8 @@ export const expectIncarnation = async (
  */
 export async function transactAndReport(
   session: ControlConnection,
-  commands: readonly Command[],
-): Promise<Step<ServerReport>> {
+  commands: readonly RedisCommand[],
+): Promise<ActionStep<ServerReport>> {
   const [ordered, report] = await Promise.all([session.transact(commands), session.report()]);
   return ordered.ok ? report : ordered;
 }
@@ -85,7 +88,10 @@ const isReplaced = (name: string, producer: ProducerGrant | null): boolean =>
   isGrant(name) && !(producer === null && isReaderUser(name));
 
 /** The ACL commands that remove, and that create, the users that may replicate from a server or write to it. */
-export type GrantChange = { readonly removals: readonly Command[]; readonly additions: readonly Command[] };
+export type GrantChange = {
+  readonly removals: readonly RedisCommand[];
+  readonly additions: readonly RedisCommand[];
+};
 
 /**
  * Makes the replication users exactly those of `members` and the producers' users exactly `producer`. Nobody
@@ -105,7 +111,7 @@ export function grantChange(
   return {
     removals: [...closeOtherAccounts(users), ...(stale.length === 0 ? [] : [['ACL', 'DELUSER', ...stale]])],
     additions: [
-      ...inbound.map((name): Command => {
+      ...inbound.map((name): RedisCommand => {
         const password = derivePassword(settings.steeringSecret, target, name);
         return ['ACL', 'SETUSER', name, ...replicationRules(password)];
       }),
@@ -121,7 +127,7 @@ export async function verifyGrants(
   session: ControlConnection,
   members: readonly ReplicaId[],
   producer: ProducerGrant | null,
-): Promise<Step<null>> {
+): Promise<ActionStep<null>> {
   const users = await session.listUsers();
   if (!users.ok) return users;
   const wanted = members.map(replicationUser);
@@ -141,7 +147,7 @@ export async function verifyGrants(
 export function killingUnknown(
   replicas: readonly ClientEntry[],
   members: readonly ReplicaId[],
-): readonly Command[] {
+): readonly RedisCommand[] {
   const inbound = members.map(replicationUser);
   return replicas.filter(({ user }) => !inbound.includes(user) && !isReaderUser(user)).map(killCommand);
 }
@@ -150,7 +156,7 @@ export function killingUnknown(
 export async function killUnknownClients(
   session: ControlConnection,
   members: readonly ReplicaId[],
-): Promise<Step<readonly Command[]>> {
+): Promise<ActionStep<readonly RedisCommand[]>> {
   const replicas = await listClients(session, 'replica');
   return replicas.ok ? taken(killingUnknown(replicas.value, members)) : replicas;
 }

@@ -8,10 +8,10 @@ import type { ServerReport } from '../../core/detection/evidence.ts';
 import type { ControlAction, ControlOutcome } from '../../core/promotion/control.ts';
 import { closeOtherAccounts, endsWithFence, isPolluxUser, restrictedRules } from '../access-rules.ts';
 import { creatingAdministrator } from '../administrator.ts';
-import type { Command } from '../connections.ts';
+import type { RedisCommand } from '../connections.ts';
 import type { ControlConnection } from '../control-connection.ts';
 import { FENCED_SETTINGS, PING_PERIOD, setCommand } from '../managed-settings.ts';
-import { done, failed, type Step, stop, taken } from '../outcome.ts';
+import { type ActionStep, done, failed, stop, taken } from '../outcome.ts';
 import { adoptServer, keptCommands, makeFileSafe } from '../prepare.ts';
 import { renewUsersIfBehind } from '../users/renewal.ts';
 import { type ActionContext, type DriverSettings, transactAndReport } from './context.ts';
@@ -34,11 +34,11 @@ type FenceOptions = {
  * `killClients` ends the connections of every user that does not belong to pollux. Applications may use the
  * operator's account too, and an open connection would keep them at the old master.
  */
-export function fenceCommands(settings: DriverSettings, options: FenceOptions): readonly Command[] {
+export function fenceCommands(settings: DriverSettings, options: FenceOptions): readonly RedisCommand[] {
   const grants = options.users.filter(endsWithFence);
   const applications = options.users.filter((name) => !isPolluxUser(name));
   const { host, port } = settings.blackhole;
-  const commands: Command[] = [];
+  const commands: RedisCommand[] = [];
   if (options.restrictDefaultTo !== null) {
     commands.push(['ACL', 'SETUSER', 'default', ...restrictedRules(options.restrictDefaultTo)]);
     commands.push(...closeOtherAccounts(options.users));
@@ -61,7 +61,7 @@ export function fenceCommands(settings: DriverSettings, options: FenceOptions): 
   return commands;
 }
 
-async function sessionFor(context: ActionContext, prepare: boolean): Promise<Step<ControlConnection>> {
+async function sessionFor(context: ActionContext, prepare: boolean): Promise<ActionStep<ControlConnection>> {
   const session = await context.session();
   if (session.ok || !prepare || session.code !== 'notPrepared') return session;
   const adopted = await adoptServer(context);
@@ -73,7 +73,7 @@ async function fenceAndRestrict(
   session: ControlConnection,
   context: ActionContext,
   { killClients }: Revoke,
-): Promise<Step<ServerReport>> {
+): Promise<ActionStep<ServerReport>> {
   const users = await session.listUsers();
   if (!users.ok) return users;
   const kept = await keptCommands(session);
@@ -95,10 +95,10 @@ async function fence(
   session: ControlConnection,
   context: ActionContext,
   action: Revoke,
-): Promise<Step<ServerReport>> {
+): Promise<ActionStep<ServerReport>> {
   if (action.prepare) return fenceAndRestrict(session, context, action);
   const { killClients } = action;
-  const fenceWith = (users: readonly string[]): Promise<Step<ServerReport>> =>
+  const fenceWith = (users: readonly string[]): Promise<ActionStep<ServerReport>> =>
     transactAndReport(
       session,
       fenceCommands(context.settings, { users, killClients, restrictDefaultTo: null }),
@@ -128,15 +128,15 @@ export async function revoke(context: ActionContext, action: Revoke): Promise<Co
   return report.ok ? done(report.value) : failed(report);
 }
 
-const setPingPeriod = (period: string): Command => ['CONFIG', 'SET', 'repl-ping-replica-period', period];
-const pauseCommand = (forMs: number): Command => [
+const setPingPeriod = (period: string): RedisCommand => ['CONFIG', 'SET', 'repl-ping-replica-period', period];
+const pauseCommand = (forMs: number): RedisCommand => [
   'CLIENT',
   'PAUSE',
   String(Math.max(1, Math.round(forMs))),
   'WRITE',
 ];
-const UNPAUSE: Command = ['CLIENT', 'UNPAUSE'];
-const RESUME: readonly Command[] = [UNPAUSE, setPingPeriod(PING_PERIOD.running)];
+const UNPAUSE: RedisCommand = ['CLIENT', 'UNPAUSE'];
+const RESUME: readonly RedisCommand[] = [UNPAUSE, setPingPeriod(PING_PERIOD.running)];
 
 /**
  * How long `CLIENT PAUSE` may go unanswered before it is cancelled. This is well below the command timeout, which
@@ -156,7 +156,7 @@ const TAKE_BACK_AFTER_MS = 1_000;
 export async function pauseWrites(context: ActionContext, forMs: number): Promise<ControlOutcome> {
   const session = await context.session();
   if (!session.ok) return failed(session);
-  const report = await new Promise<Step<ServerReport>>((resolve, reject) => {
+  const report = await new Promise<ActionStep<ServerReport>>((resolve, reject) => {
     const stopTimer = context.timers.after(TAKE_BACK_AFTER_MS, () => {
       void session.value.transact(RESUME);
       resolve(stop('unreachable', 'unreachable', `no answer within ${TAKE_BACK_AFTER_MS} ms`));
@@ -225,7 +225,7 @@ export async function evenIfFull(
 ): Promise<ControlOutcome> {
   const outcome = await act(context);
   if (outcome.kind !== 'failed' || !isFull(outcome)) return outcome;
-  const session = async (): Promise<Step<ControlConnection>> => {
+  const session = async (): Promise<ActionStep<ControlConnection>> => {
     const opened = await context.session();
     return opened.ok ? taken(pausingToQueue(opened.value)) : opened;
   };
@@ -235,7 +235,7 @@ export async function evenIfFull(
 /** Like {@link evenIfFull}, for a single transaction on a connection other than the control connection. */
 export async function transactEvenIfFull(
   session: ControlConnection,
-  commands: readonly Command[],
+  commands: readonly RedisCommand[],
 ): ReturnType<ControlConnection['transact']> {
   const replies = await session.transact(commands);
   return replies.ok || !isFull(replies) ? replies : pausingToQueue(session).transact(commands);

@@ -4,14 +4,14 @@
  * pollux installation (tier) manages it. Nothing here ends a control connection.
  */
 import { LIMITS } from '../../core/primitives/limits.ts';
-import type { ControlOutcome, Finding } from '../../core/promotion/control.ts';
+import type { ControlOutcome, SettingDeviation } from '../../core/promotion/control.ts';
 import type { ServerIdentity } from '../../core/promotion/identity.ts';
 import { KEEPER_USER, sessionOrderOf } from '../access-rules.ts';
 import { type ControlConnection, openKeeper, openUnprepared, reportFrom } from '../control-connection.ts';
 import { DATA_MARK_LIBRARY, readDataMark } from '../data-mark.ts';
 import { countKeys, type InfoFields, integerField, REPORT_SECTIONS } from '../info-report.ts';
 import { MIN_REPLICAS_OUT_OF_REACH } from '../limits.ts';
-import { failed, type Step, type Stop, stop, taken } from '../outcome.ts';
+import { type ActionStep, failed, type Stop, stop, taken } from '../outcome.ts';
 import {
   isInherited,
   otherTierMarks,
@@ -41,7 +41,7 @@ const ONE_SERVER_ADVICE =
  */
 async function sampleProcesses(
   count: number,
-  open: (addressIndex: number) => Promise<Step<ControlConnection>>,
+  open: (addressIndex: number) => Promise<ActionStep<ControlConnection>>,
 ): Promise<string[]> {
   const sample = async (_: unknown, addressIndex: number): Promise<string[]> => {
     const session = await open(addressIndex);
@@ -87,7 +87,7 @@ type Visit = {
 async function readIdentity(
   { settings, target }: ActionContext,
   { session, knowsKeeper, lastConfigFile }: Visit,
-): Promise<Step<ServerIdentity>> {
+): Promise<ActionStep<ServerIdentity>> {
   const tierId = target.tier?.id ?? '';
   const processes = await sampleProcesses(SAMPLES.identify, (addressIndex) =>
     openUnprepared(settings, { ...target, addressIndex }),
@@ -187,7 +187,7 @@ export async function vetAddress(
   return { ...outcome, inspection: { ...inspection, problems: [...found, ...inspection.problems], changes } };
 }
 
-const SEVERAL_SERVERS: Finding = {
+const SEVERAL_SERVERS: SettingDeviation = {
   what: 'its address',
   expected: 'one server',
   found: 'answered by several servers',

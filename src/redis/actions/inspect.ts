@@ -3,7 +3,7 @@
  * is writable is tested before anything else on the server is changed.
  */
 
-import type { ControlOutcome, DeclaredServer, Inspection } from '../../core/promotion/control.ts';
+import type { ControlOutcome, DeclaredServer, ServerInspection } from '../../core/promotion/control.ts';
 import type { Carry } from '../../core/promotion/server-profile.ts';
 import { SHARED_ACCOUNTS } from '../../core/state/groups/accounts.ts';
 import { syncSetVersionOf } from '../access-rules.ts';
@@ -12,14 +12,14 @@ import { type ControlConnection, checkTakeover, openOwner, openSession } from '.
 import { isTurnedAway } from '../dial-failures.ts';
 import { countKeys, type InfoFields, majorVersion, serverReport, versionOf } from '../info-report.ts';
 import { lackProblem, tryCommands, unknownCommandIn, WATCH_ADVICE } from '../needed-commands.ts';
-import { failed, type Step, type Stop, stop, taken } from '../outcome.ts';
+import { type ActionStep, failed, type Stop, stop, taken } from '../outcome.ts';
 import { foreignUsers, type Preparation, proveWritable, readPreparation, readSettings } from '../prepare.ts';
 import { applyCarry, readProfile } from './align.ts';
 import { type ActionContext, blackholeAddress } from './context.ts';
 import { withReach } from './reach.ts';
 import { readAudience } from './readers.ts';
 
-type Problem = Inspection['problems'][number];
+type Problem = ServerInspection['problems'][number];
 
 const OLDEST_MAJOR_VERSION = 7;
 
@@ -59,7 +59,7 @@ export function infoProblems(fields: InfoFields): readonly Problem[] {
   return problems;
 }
 
-function persistenceOf(settings: ReadonlyMap<string, string>): Inspection['persistence'] {
+function persistenceOf(settings: ReadonlyMap<string, string>): ServerInspection['persistence'] {
   const rdb = (settings.get('save') ?? '') !== '';
   const aof = settings.get('appendonly') === 'yes';
   if (rdb && aof) return 'both';
@@ -71,7 +71,7 @@ function persistenceOf(settings: ReadonlyMap<string, string>): Inspection['persi
  * True if a Sentinel watches the server. Sentinels subscribe to their channel on every server that they watch, and
  * name their connections.
  */
-export async function watchedBySentinel(session: ControlConnection): Promise<Step<boolean>> {
+export async function watchedBySentinel(session: ControlConnection): Promise<ActionStep<boolean>> {
   const subscribers = await session.ask(['PUBSUB', 'NUMSUB', '__sentinel__:hello']);
   if (!subscribers.ok && subscribers.reason !== 'refused') return subscribers;
   const clients = await session.ask(['CLIENT', 'LIST']);
@@ -108,7 +108,7 @@ type Looking = {
  * Connects for an inspection: with the operator's account, or as a pollux user if that account has already
  * lost its rights.
  */
-async function openForLooking(context: ActionContext): Promise<Step<Looking>> {
+async function openForLooking(context: ActionContext): Promise<ActionStep<Looking>> {
   const owner = await openOwner(context.settings, context.target);
   const allowed = owner.ok ? await owner.value.ask(['CONFIG', 'GET', 'save']) : owner;
   if (owner.ok && (allowed.ok || allowed.code === 'commandMissing'))
@@ -137,7 +137,10 @@ async function openForLooking(context: ActionContext): Promise<Step<Looking>> {
 }
 
 /** Inspects the server. If it is too old or lacks commands, the inspection holds only what `INFO` shows. */
-async function look(context: ActionContext, { session, owner }: Looking): Promise<Step<Inspection>> {
+async function look(
+  context: ActionContext,
+  { session, owner }: Looking,
+): Promise<ActionStep<ServerInspection>> {
   const fields = await session.info([]);
   if (!fields.ok) return fields;
   if (fields.value.has('sentinel_masters'))
@@ -148,7 +151,7 @@ async function look(context: ActionContext, { session, owner }: Looking): Promis
     );
   const report = serverReport(fields.value);
   if (report === null) return stop('refused', 'notADataServer', 'INFO is not that of a master or a slave');
-  const known: Inspection = {
+  const known: ServerInspection = {
     report,
     version: versionOf(fields.value),
     configFile: fields.value.get('config_file') || null,
@@ -171,8 +174,8 @@ async function look(context: ActionContext, { session, owner }: Looking): Promis
 async function lookCloser(
   context: ActionContext,
   session: ControlConnection,
-  known: Inspection,
-): Promise<Step<Inspection>> {
+  known: ServerInspection,
+): Promise<ActionStep<ServerInspection>> {
   const problems = [...known.problems];
   const [preparation, users, settings, reading, audience, watched] = await Promise.all([
     readPreparation(session, context),
@@ -221,8 +224,8 @@ async function lookCloser(
 async function withWritableFile(
   context: ActionContext,
   session: ControlConnection,
-  inspection: Inspection,
-): Promise<Step<Inspection>> {
+  inspection: ServerInspection,
+): Promise<ActionStep<ServerInspection>> {
   // A Sentinel is no reason to skip the test, because Sentinels make servers rewrite their files anyway.
   const others = inspection.problems.filter(({ code }) => code !== 'watchedBySentinel');
   if (inspection.prepared || others.length > 0) return taken(inspection);
@@ -239,7 +242,7 @@ async function withWritableFile(
  */
 async function withProcess(
   { settings, target }: ActionContext,
-  stopped: Extract<Step<never>, { ok: false }>,
+  stopped: Extract<ActionStep<never>, { ok: false }>,
 ): Promise<ControlOutcome> {
   const outcome = failed(stopped);
   if (stopped.code !== 'missingPermission') return outcome;

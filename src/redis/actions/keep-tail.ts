@@ -19,7 +19,7 @@ import type { ControlConnection } from '../control-connection.ts';
 import { integerField } from '../info-report.ts';
 import { REDIS_LIMITS } from '../limits.ts';
 import { FENCED_SETTINGS, PING_PERIOD, setCommand } from '../managed-settings.ts';
-import { failed, type Step, stop, stopFrom, taken } from '../outcome.ts';
+import { type ActionStep, failed, stop, stopFrom, taken } from '../outcome.ts';
 import { type ActionContext, expectIncarnation } from './context.ts';
 
 type KeepTail = Extract<ControlAction, { kind: 'keepTail' }>;
@@ -32,7 +32,7 @@ async function disarm(
   session: ControlConnection,
   context: ActionContext,
   username: string,
-): Promise<Step<unknown>> {
+): Promise<ActionStep<unknown>> {
   const users = await session.listUsers();
   if (!users.ok) return users;
   const grants = users.value.filter(isGrant);
@@ -47,7 +47,7 @@ async function disarm(
   ]);
 }
 
-function expectTail(report: ServerReport, { lineage, cut }: KeepTail): Step<null> {
+function expectTail(report: ServerReport, { lineage, cut }: KeepTail): ActionStep<null> {
   if (report.role !== 'master')
     return stop('mismatch', 'notVerified', 'it is fenced already, so its backlog cannot be read');
   if (report.lineage !== lineage)
@@ -62,7 +62,7 @@ async function read(
   session: ControlConnection,
   action: KeepTail,
   username: string,
-): Promise<Step<{ readonly bytes: Buffer; readonly offset: bigint }>> {
+): Promise<ActionStep<{ readonly bytes: Buffer; readonly offset: bigint }>> {
   const fields = await session.info(['replication']);
   if (!fields.ok) return fields;
   const from = action.cut + 1n;
@@ -149,7 +149,7 @@ async function putAside(
   tails: TailPort,
   note: TailNote,
   bytes: Uint8Array,
-): Promise<Step<Awaited<ReturnType<TailPort['keep']>>>> {
+): Promise<ActionStep<Awaited<ReturnType<TailPort['keep']>>>> {
   try {
     return taken(await tails.keep(note, bytes));
   } catch (error) {

@@ -12,7 +12,7 @@ import { type ClientEntry, killCommand, listClients, replicasIn } from '../clien
 import { parseAddress } from '../connections.ts';
 import { type ControlConnection, type SessionTarget, upstreamLogin } from '../control-connection.ts';
 import { integerField } from '../info-report.ts';
-import { done, failed, type Step, stop, taken } from '../outcome.ts';
+import { type ActionStep, done, failed, stop, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
 import { upstreamEndpoint } from '../upstream-addresses.ts';
 import { type ActionContext, expectIncarnation, pause } from './context.ts';
@@ -27,7 +27,7 @@ const countOf = (text: string | undefined): number => (/^\d{1,15}$/.test(text ??
 async function connectionsOf(
   session: ControlConnection,
   slave: ReplicaId,
-): Promise<Step<readonly ClientEntry[]>> {
+): Promise<ActionStep<readonly ClientEntry[]>> {
   const replicas = await listClients(session, 'replica');
   return replicas.ok ? taken(replicas.value.filter(({ user }) => user === replicationUser(slave))) : replicas;
 }

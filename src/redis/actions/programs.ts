@@ -5,7 +5,7 @@
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { sum } from '../../core/primitives/lists.ts';
 import type { ControlOutcome } from '../../core/promotion/control.ts';
-import { deniedToPrograms, PROGRAM_ERRORS, type Receiver } from '../../core/promotion/programs.ts';
+import { deniedToPrograms, PROGRAM_ERRORS, type ReplyReceiver } from '../../core/promotion/programs.ts';
 import { type ClientEntry, listClients } from '../client-list.ts';
 import type { ControlConnection } from '../control-connection.ts';
 import { failed, taken } from '../outcome.ts';
@@ -23,7 +23,7 @@ const TAKES_DATA =
  */
 const STREAMING_FLAGS = /[SMOP]/;
 
-const receiversAmong = (clients: readonly ClientEntry[]): Receiver[] =>
+const receiversAmong = (clients: readonly ClientEntry[]): ReplyReceiver[] =>
   clients
     .filter(
       (one) =>

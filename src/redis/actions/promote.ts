@@ -7,12 +7,12 @@ import type { ServerReport } from '../../core/detection/evidence.ts';
 import type { TimerPort } from '../../core/node/ports.ts';
 import type { ControlAction, ControlOutcome } from '../../core/promotion/control.ts';
 import { derivePassword, replicationRules, replicationUser } from '../access-rules.ts';
-import type { Command } from '../connections.ts';
+import type { RedisCommand } from '../connections.ts';
 import { type ControlConnection, openReplica, reportFrom } from '../control-connection.ts';
 import { hasBacklog } from '../info-report.ts';
 import { REDIS_LIMITS } from '../limits.ts';
 import { PING_PERIOD, setCommand, timeFenceSettings } from '../managed-settings.ts';
-import { done, failed, type Step, stop, taken } from '../outcome.ts';
+import { type ActionStep, done, failed, stop, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
 import { renewUsersIfBehind } from '../users/renewal.ts';
 import { setEach, settingsForPromotion } from './align.ts';
@@ -44,7 +44,7 @@ async function openStream(
   session: ControlConnection,
   replica: ControlConnection,
   timers: TimerPort,
-): Promise<Step<null>> {
+): Promise<ActionStep<null>> {
   const able = await replica.ask(['REPLCONF', 'capa', 'eof', 'capa', 'psync2']);
   if (!able.ok) return able;
   void replica.ask(['PSYNC', '?', '-1']);
@@ -57,7 +57,7 @@ async function openStream(
   return stop('mismatch', 'notVerified', 'the server did not start a replication stream');
 }
 
-const configSet = (settings: ReadonlyMap<string, string>): Command => [
+const configSet = (settings: ReadonlyMap<string, string>): RedisCommand => [
   'CONFIG',
   'SET',
   ...[...settings].flat(),
@@ -70,7 +70,7 @@ const configSet = (settings: ReadonlyMap<string, string>): Command => [
  * link never gets beyond waiting for a snapshot. It logs in as the server's own replication user, which is free
  * because no server replicates from itself.
  */
-async function startBacklog(session: ControlConnection, context: ActionContext): Promise<Step<null>> {
+async function startBacklog(session: ControlConnection, context: ActionContext): Promise<ActionStep<null>> {
   const fields = await session.info(['replication']);
   if (!fields.ok) return fields;
   if (hasBacklog(fields.value)) return taken(null);
@@ -99,7 +99,11 @@ type Promote = Extract<ControlAction, { kind: 'promote' }>;
  * Fails unless the candidate is still as the leader last read it: the same process, fenced, not loading, and at the
  * expected offset or beyond.
  */
-function expectCandidate(read: Step<ServerReport>, action: Promote, { settings }: ActionContext): Step<null> {
+function expectCandidate(
+  read: ActionStep<ServerReport>,
+  action: Promote,
+  { settings }: ActionContext,
+): ActionStep<null> {
   const same = ofIncarnation(read, action.expectedIncarnation);
   if (!same.ok) return same;
   const report = same.value;
@@ -118,7 +122,7 @@ function expectCandidate(read: Step<ServerReport>, action: Promote, { settings }
 }
 
 /** Verifies the server's state after the promotion. */
-function expectMaster(before: ServerReport, after: ServerReport, action: Promote): Step<null> {
+function expectMaster(before: ServerReport, after: ServerReport, action: Promote): ActionStep<null> {
   if (after.role !== 'master')
     return stop('mismatch', 'notVerified', 'it is not a master after its promotion');
   if (after.incarnation !== before.incarnation) return stop('mismatch', 'otherIncarnation', 'it restarted');
@@ -130,7 +134,7 @@ function promotionCommands(
   context: ActionContext,
   action: Promote,
   { users, replicas }: ServerReads,
-): readonly Command[] {
+): readonly RedisCommand[] {
   // A replica that already follows a candidate would acknowledge the first writes of the new epoch.
   const unknownPeers = killingUnknown(replicas, action.members);
   const { removals, additions } = grantChange(context, users, action.members, action.producer);
@@ -155,7 +159,7 @@ async function makeMaster(
   context: ActionContext,
   action: Promote,
   reads: ServerReads,
-): Promise<Step<ServerReport>> {
+): Promise<ActionStep<ServerReport>> {
   const [justBefore, promoted, granted, fields] = await Promise.all([
     session.report(),
     session.transact(promotionCommands(context, action, reads)),

@@ -8,17 +8,17 @@
  */
 import { randomUUID } from 'node:crypto';
 import { isHostName, splitAddress } from '../../core/primitives/address.ts';
-import type { DeclaredServer, Inspection } from '../../core/promotion/control.ts';
+import type { DeclaredServer, ServerInspection } from '../../core/promotion/control.ts';
 import { resolver } from '../../net/outbound/resolver.ts';
-import type { Command, Connection } from '../connections.ts';
+import type { RedisCommand, RedisConnection } from '../connections.ts';
 import { type ControlConnection, openOwner, ownerLogin } from '../control-connection.ts';
 import { REDIS_LIMITS } from '../limits.ts';
 import { setCommand } from '../managed-settings.ts';
-import { type Step, stopFrom, taken } from '../outcome.ts';
+import { type ActionStep, stopFrom, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
 import { type ActionContext, pause } from './context.ts';
 
-type Finding = Inspection['problems'][number];
+type Finding = ServerInspection['problems'][number];
 
 /**
  * The duration and polling interval of a trial. After `REPLICAOF`, Redis connects at once, and retries every
@@ -27,7 +27,7 @@ type Finding = Inspection['problems'][number];
 const TRIAL = { withinMs: 2_500, intervalMs: 10 } as const;
 /** Redis blocks while it waits for DNS. The command that ends the trial has to outlast that. */
 const TRIAL_ANSWER_TIMEOUT_MS = 120_000;
-const READ_REFUSED_LOGINS: Command = ['ACL', 'LOG', '32'];
+const READ_REFUSED_LOGINS: RedisCommand = ['ACL', 'LOG', '32'];
 
 function tlsProblem(
   usesTls: boolean,
@@ -75,7 +75,7 @@ async function comesTrue({ timers }: ActionContext, isSo: () => Promise<boolean>
 /** `unknown` means that this node cannot read the other server's ACL LOG, or that REPLICAOF was refused. */
 async function tryToFollow(
   context: ActionContext,
-  own: Connection,
+  own: RedisConnection,
   other: DeclaredServer,
 ): Promise<'reached' | 'missed' | 'unknown'> {
   const opened = await openOwner(context.settings, { ...context.target, address: other.client });
@@ -119,10 +119,10 @@ const cannotReach = ({ replica, replication }: DeclaredServer, usesTls: boolean)
 });
 
 const withFindings = (
-  inspection: Inspection,
+  inspection: ServerInspection,
   problems: readonly Finding[],
   warnings: readonly Finding[],
-): Inspection => ({
+): ServerInspection => ({
   ...inspection,
   problems: [...inspection.problems, ...problems],
   ...(warnings.length > 0 && { warnings: [...(inspection.warnings ?? []), ...warnings] }),
@@ -141,9 +141,9 @@ const notTried = (others: readonly DeclaredServer[]): readonly Finding[] =>
 async function runTrial(
   context: ActionContext,
   session: ControlConnection,
-  inspection: Inspection,
+  inspection: ServerInspection,
   others: readonly DeclaredServer[],
-): Promise<Step<Inspection>> {
+): Promise<ActionStep<ServerInspection>> {
   const { settings, target } = context;
   const found = await readSettings(session, ['replicaof', 'masteruser', 'masterauth']);
   if (!found.ok) return found;
@@ -186,7 +186,7 @@ async function runTrial(
 /**
  * True if a trial is harmless. It would make a master in use refuse writes, and would restart a full resync.
  */
-const bearsTrial = ({ report, keys, prepared }: Inspection): boolean =>
+const bearsTrial = ({ report, keys, prepared }: ServerInspection): boolean =>
   !prepared &&
   report.connectedSlaves === 0 &&
   (report.follows === null ? keys === 0n : !report.follows.syncing);
@@ -197,9 +197,9 @@ const bearsTrial = ({ report, keys, prepared }: Inspection): boolean =>
 export async function withReach(
   context: ActionContext,
   session: ControlConnection,
-  inspection: Inspection,
+  inspection: ServerInspection,
   { servers, mayTry }: { readonly servers: readonly DeclaredServer[]; readonly mayTry: boolean },
-): Promise<Step<Inspection>> {
+): Promise<ActionStep<ServerInspection>> {
   const others = servers.filter(({ replica }) => replica !== context.replica);
   const isUnfit = inspection.problems.some(({ code }) => code !== 'watchedBySentinel');
   if (others.length === 0 || isUnfit) return taken(inspection);

@@ -9,7 +9,7 @@
 import type { ServerReport } from '../../core/detection/evidence.ts';
 import { type ClientEntry, listClients } from '../client-list.ts';
 import type { ControlConnection } from '../control-connection.ts';
-import { type Step, taken } from '../outcome.ts';
+import { type ActionStep, taken } from '../outcome.ts';
 import { type MemoryUse, readMemoryUse } from './align.ts';
 
 export type ServerReads = {
@@ -19,7 +19,7 @@ export type ServerReads = {
   readonly memory: MemoryUse;
 };
 
-export async function readServer(session: ControlConnection): Promise<Step<ServerReads>> {
+export async function readServer(session: ControlConnection): Promise<ActionStep<ServerReads>> {
   const [report, users, replicas, memory] = await Promise.all([
     session.report(),
     session.listUsers(),
@@ -36,7 +36,7 @@ export async function readServer(session: ControlConnection): Promise<Step<Serve
 export type ReadAhead = {
   readonly session: ControlConnection;
   readonly sentMs: number;
-  readonly reads: Promise<Step<ServerReads>>;
+  readonly reads: Promise<ActionStep<ServerReads>>;
 };
 
 /** The result of the reads that were sent ahead on this connection. Null if there were none, or if they failed. */

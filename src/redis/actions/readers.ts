@@ -13,7 +13,7 @@ import { LIMITS } from '../../core/primitives/limits.ts';
 import type { ControlOutcome } from '../../core/promotion/control.ts';
 import type { Audience, MaintenanceTask } from '../../core/promotion/maintenance.ts';
 import { POINTER_USER, readerPurpose, readerUser } from '../../core/state/groups/readers.ts';
-import type { Reader } from '../../core/state/state.ts';
+import type { DeclaredReader } from '../../core/state/state.ts';
 import { addressSchema } from '../../core/state/state-parts.ts';
 import {
   derivePassword,
@@ -23,9 +23,9 @@ import {
   passwordHashRule,
 } from '../access-rules.ts';
 import { listClients, replicasIn } from '../client-list.ts';
-import { type Command, parseAddress } from '../connections.ts';
+import { parseAddress, type RedisCommand } from '../connections.ts';
 import { type ControlConnection, openAs } from '../control-connection.ts';
-import { done, failed, type Step, stop, taken } from '../outcome.ts';
+import { type ActionStep, done, failed, stop, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
 import { openSealedText, sealText } from '../sealed-text.ts';
 import { type ActionContext, blackholeAddress, transactAndReport } from './context.ts';
@@ -37,7 +37,7 @@ const LOOKS = ['+info', '+role', '+lastsave', '+select', '+dbsize', '+client|set
  * The ACL rules for each kind of reader. None gets `CONFIG GET`: Redis cannot limit it to some settings, and it
  * shows `masterauth` and `requirepass`.
  */
-const RIGHTS: Readonly<Record<Reader['role'], readonly string[]>> = {
+const RIGHTS: Readonly<Record<DeclaredReader['role'], readonly string[]>> = {
   replica: REPLICATES,
   stream: [...REPLICATES, ...LOOKS, '+bgsave'],
   exporter: [
@@ -64,7 +64,7 @@ const RIGHTS: Readonly<Record<Reader['role'], readonly string[]>> = {
   ],
 };
 
-function unseal({ settings, group }: ActionContext, sealed: string): Step<string> {
+function unseal({ settings, group }: ActionContext, sealed: string): ActionStep<string> {
   const text = openSealedText(settings.steeringSecret, readerPurpose(group), sealed);
   return text === null
     ? stop(
@@ -79,7 +79,7 @@ function unseal({ settings, group }: ActionContext, sealed: string): Step<string
  * The password of a reader's user on this server; null if the reader has none yet. An outside replica gets a
  * different derived password on each slave, as members do.
  */
-function passwordOf(context: ActionContext, reader: Reader): Step<string> | null {
+function passwordOf(context: ActionContext, reader: DeclaredReader): ActionStep<string> | null {
   if (reader.role === 'replica')
     return taken(derivePassword(context.settings.steeringSecret, context.target, readerUser(reader)));
   return reader.sealedPassword === null ? null : unseal(context, reader.sealedPassword);
@@ -89,7 +89,7 @@ function passwordOf(context: ActionContext, reader: Reader): Step<string> | null
 export async function admitReaders(
   context: ActionContext,
   session: ControlConnection,
-  readers: readonly Reader[],
+  readers: readonly DeclaredReader[],
 ): Promise<ControlOutcome> {
   const [report, users] = await Promise.all([session.report(), session.listUsers()]);
   if (!report.ok) return failed(report);
@@ -130,7 +130,7 @@ type OutsideReplica = {
 /** Logs in at an outside replica, with the password that was declared for it or with none, and reads it. */
 async function withOutsideReplica(
   context: ActionContext,
-  { sealedPassword, sealedOrigin }: Reader,
+  { sealedPassword, sealedOrigin }: DeclaredReader,
   work: (replica: OutsideReplica) => Promise<ControlOutcome>,
 ): Promise<ControlOutcome> {
   const password = sealedPassword === null ? null : unseal(context, sealedPassword);
@@ -174,7 +174,7 @@ async function follow(
 ): Promise<ControlOutcome> {
   const endpoint = parseAddress(next.address);
   if (endpoint === null) return failed(stop('refused', 'badAddress', `${next.address} is not host:port`));
-  const hangUp: Command = ['REPLICAOF', settings.blackhole.host, String(settings.blackhole.port)];
+  const hangUp: RedisCommand = ['REPLICAOF', settings.blackhole.host, String(settings.blackhole.port)];
   const after = await transactAndReport(session, [
     ...(report.follows?.linkUp === true ? [hangUp] : []),
     ['CONFIG', 'SET', 'masteruser', next.username, 'masterauth', next.password],
@@ -262,7 +262,7 @@ function addressOf(host: string, port: string): string | null {
  * For preflight: the replicas, exporters and backups that use this server. Exporters and backups connect only
  * briefly, so they are detected from the command statistics.
  */
-export async function readAudience(session: ControlConnection): Promise<Step<Audience>> {
+export async function readAudience(session: ControlConnection): Promise<ActionStep<Audience>> {
   const [info, clients, announced] = await Promise.all([
     session.info(['server', 'replication', 'commandstats']),
     listClients(session),

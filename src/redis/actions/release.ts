@@ -27,7 +27,7 @@ import {
   readCategories,
   rulesGivenBack,
 } from '../command-rules.ts';
-import { type Command, parseAddress } from '../connections.ts';
+import { parseAddress, type RedisCommand } from '../connections.ts';
 import {
   type ControlConnection,
   openOwner,
@@ -37,7 +37,7 @@ import {
 } from '../control-connection.ts';
 import { countKeys } from '../info-report.ts';
 import { setCommand } from '../managed-settings.ts';
-import { failed, type Step, stop, taken } from '../outcome.ts';
+import { type ActionStep, failed, stop, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
 import {
   FALLBACK_USER,
@@ -92,7 +92,7 @@ async function readAccounts(
   context: ActionContext,
   session: ControlConnection,
   asFound: ServerAsFound | null,
-): Promise<Step<Accounts>> {
+): Promise<ActionStep<Accounts>> {
   const { settings, group } = context;
   const [all, current] = await Promise.all([readUsers(session), readSettings(session, ['requirepass'])]);
   if (!all.ok) return all;
@@ -150,7 +150,7 @@ async function planRole(
   session: ControlConnection,
   { role }: ReleaseOrder,
   { grants }: Accounts,
-): Promise<Step<RoleChange>> {
+): Promise<ActionStep<RoleChange>> {
   // Read the master's address as INFO has it, without translating an IP address into the declared host name. A slave that
   // pollux has pointed at an IP address then differs from the declaration, and is pointed at the host name again.
   const fields = await session.reportFields();
@@ -171,7 +171,7 @@ async function planRole(
   return taken({ before, after: losesNothing ? role.masterAddress : before });
 }
 
-function roleCommands({ before, after }: RoleChange): readonly Command[] {
+function roleCommands({ before, after }: RoleChange): readonly RedisCommand[] {
   if (after === before) return [];
   if (after === null) return [['REPLICAOF', 'NO', 'ONE']];
   const master = parseAddress(after);
@@ -196,7 +196,7 @@ async function giveBackInMemory(
   context: ActionContext,
   session: ControlConnection,
   order: ReleaseOrder,
-): Promise<Step<readonly string[]>> {
+): Promise<ActionStep<readonly string[]>> {
   const accounts = await readAccounts(context, session, order.asFound);
   if (!accounts.ok) return accounts;
   const role = await planRole(context, session, order, accounts.value);
@@ -229,7 +229,7 @@ async function writeLastFile(
   { settings, target }: ActionContext,
   session: ControlConnection,
   included: IncludedUsers,
-): Promise<Step<readonly string[]>> {
+): Promise<ActionStep<readonly string[]>> {
   const isIncluded = (name: string): boolean =>
     included === 'all' ? name !== FALLBACK_USER : included.includes(name);
   const write = await planFileWrite(session, isIncluded);
@@ -238,7 +238,10 @@ async function writeLastFile(
   if (!users.ok) return users;
   session.close();
   const ours = users.value.filter(({ name }) => isPolluxUser(name) && name !== WRITER_USER);
-  const writeAs = async (writer: ControlConnection, first: readonly Command[]): Promise<Step<null>> => {
+  const writeAs = async (
+    writer: ControlConnection,
+    first: readonly RedisCommand[],
+  ): Promise<ActionStep<null>> => {
     const written = explainWrite(
       await transactEvenIfFull(writer, [...first, ...deleteUsers(namesOf(ours)), ...write.value.commands]),
     );

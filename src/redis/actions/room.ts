@@ -12,7 +12,7 @@ import { type ClientEntry, killCommand, listClients } from '../client-list.ts';
 import type { ControlConnection } from '../control-connection.ts';
 import { isTurnedAway } from '../dial-failures.ts';
 import { setCommand } from '../managed-settings.ts';
-import { failed, type Step, taken } from '../outcome.ts';
+import { type ActionStep, failed, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
 import type { ActionContext } from './context.ts';
 
@@ -36,13 +36,13 @@ const MARK = new RegExp(`^${ROOM_MARK_PREFIX}(\\d{1,10})-(\\d{1,10})$`);
 const setLimit = (session: ControlConnection, limit: number) =>
   session.ask(setCommand([['maxclients', String(limit)]]));
 
-async function readLimit(session: ControlConnection): Promise<Step<number>> {
+async function readLimit(session: ControlConnection): Promise<ActionStep<number>> {
   const settings = await readSettings(session, ['maxclients']);
   return settings.ok ? taken(Number(settings.value.get('maxclients'))) : settings;
 }
 
 /** Restores the limit, unless an operator has changed it meanwhile. Returns the limit now in force. */
-async function closeRoom(session: ControlConnection, room: Room): Promise<Step<number>> {
+async function closeRoom(session: ControlConnection, room: Room): Promise<ActionStep<number>> {
   const current = await readLimit(session);
   if (!current.ok) return current;
   const isRaised = current.value === room.raised;
@@ -52,14 +52,18 @@ async function closeRoom(session: ControlConnection, room: Room): Promise<Step<n
 }
 
 /** Restores a `maxclients` that an interrupted action has left raised. */
-export async function closeRoomLeftOpen(session: ControlConnection): Promise<Step<unknown>> {
+export async function closeRoomLeftOpen(session: ControlConnection): Promise<ActionStep<unknown>> {
   const users = await session.listUsers();
   if (!users.ok) return users;
   const [, limit, raised] = users.value.flatMap((name) => MARK.exec(name) ?? []);
   return limit === undefined ? users : closeRoom(session, { limit: Number(limit), raised: Number(raised) });
 }
 
-async function openRoom(context: ActionContext, session: ControlConnection, room: Room): Promise<Step<Room>> {
+async function openRoom(
+  context: ActionContext,
+  session: ControlConnection,
+  room: Room,
+): Promise<ActionStep<Room>> {
   const marked = context.target.marksRoom
     ? await session.ask(['ACL', 'SETUSER', markOf(room), 'off'])
     : taken(null);
@@ -79,7 +83,7 @@ async function endSurplus(
   session: ControlConnection,
   limit: number,
   mayEnd: (client: ClientEntry) => boolean,
-): Promise<Step<unknown>> {
+): Promise<ActionStep<unknown>> {
   const clients = await listClients(session);
   if (!clients.ok) return clients;
   const newcomers = clients.value.filter(
@@ -94,7 +98,7 @@ export async function withRoom(
   context: ActionContext,
   session: ControlConnection,
   enter: () => Promise<void>,
-): Promise<Step<unknown>> {
+): Promise<ActionStep<unknown>> {
   const tidied = await closeRoomLeftOpen(session);
   if (!tidied.ok) return tidied;
   const [limit, before] = await Promise.all([readLimit(session), listClients(session)]);
@@ -134,8 +138,8 @@ export async function withPlacesFreed(
 export async function openWithRoom(
   context: ActionContext,
   session: ControlConnection,
-  open: () => Promise<Step<ControlConnection>>,
-): Promise<Step<ControlConnection>> {
+  open: () => Promise<ActionStep<ControlConnection>>,
+): Promise<ActionStep<ControlConnection>> {
   let opened = await open();
   if (opened.ok || !isTurnedAway(opened.detail)) return opened;
   await withRoom(context, session, async () => {

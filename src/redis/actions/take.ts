@@ -13,7 +13,7 @@ import {
   openSession,
   openUnprepared,
 } from '../control-connection.ts';
-import { done, failed, type Step } from '../outcome.ts';
+import { type ActionStep, done, failed } from '../outcome.ts';
 import { refuseLivingTier } from '../tier-mark.ts';
 import { type ActionContext, expectIncarnation, transactAndReport } from './context.ts';
 import { revoke } from './fence.ts';
@@ -27,8 +27,8 @@ type Take = Extract<ControlAction, { kind: 'take' }>;
 async function giveKeeper(
   { settings, target }: ActionContext,
   action: Take,
-  opened: Step<ControlConnection>,
-): Promise<Step<unknown>> {
+  opened: ActionStep<ControlConnection>,
+): Promise<ActionStep<unknown>> {
   if (!opened.ok) return opened;
   const session = opened.value;
   try {
@@ -52,7 +52,7 @@ async function giveKeeper(
  * that was prepared under another group or replica name accepts only the keeper password of that name. That
  * password is valid on another server too, so it is sent only at an operator's request.
  */
-async function gainAccess(context: ActionContext, action: Take): Promise<Step<unknown>> {
+async function gainAccess(context: ActionContext, action: Take): Promise<ActionStep<unknown>> {
   const { settings, target } = context;
   const asOwner = await giveKeeper(context, action, await openUnprepared(settings, target));
   if (asOwner.ok || !action.isRequested || asOwner.code !== 'missingPermission') return asOwner;

@@ -6,7 +6,7 @@
 import { recordOf } from '../../core/state/groups/user-record.ts';
 import type { ActionContext } from '../actions/context.ts';
 import type { ControlConnection } from '../control-connection.ts';
-import { type Step, taken } from '../outcome.ts';
+import { type ActionStep, taken } from '../outcome.ts';
 import { readSettings } from '../prepare.ts';
 import { renewUsersIfBehind } from './renewal.ts';
 import { openPassword, readAccessList, userAmong } from './server-users.ts';
@@ -36,7 +36,7 @@ export function withChangedLogins(context: ActionContext): ActionContext {
 export async function settleUsersForRelease(
   context: ActionContext,
   session: ControlConnection,
-): Promise<Step<unknown>> {
+): Promise<ActionStep<unknown>> {
   if (recordOf(context.target).revision === 0) return taken(null);
   const report = await session.report();
   const renewed = report.ok ? await renewUsersIfBehind(context, session, report.value.incarnation) : report;

@@ -5,7 +5,7 @@
  */
 
 import type { Incarnation } from '../../core/primitives/identifiers.ts';
-import type { Finding } from '../../core/promotion/control.ts';
+import type { SettingDeviation } from '../../core/promotion/control.ts';
 import {
   ANY_PASSWORD,
   addPasswords,
@@ -18,9 +18,9 @@ import {
   type UserRecord,
 } from '../../core/state/groups/user-record.ts';
 import { type AccessEntry, syncSetVersionOf } from '../access-rules.ts';
-import type { Command } from '../connections.ts';
+import type { RedisCommand } from '../connections.ts';
 import type { ControlConnection, SessionTarget } from '../control-connection.ts';
-import { type Step, taken } from '../outcome.ts';
+import { type ActionStep, taken } from '../outcome.ts';
 import {
   isPasswordRule,
   openPassword,
@@ -92,7 +92,7 @@ function producerPasswords(context: Renewing): readonly string[] {
 export const producerPasswordRules = (context: Renewing): readonly string[] =>
   passwordRules(context, producerPasswords(context));
 
-function producerCommands(context: Renewing, entries: readonly AccessEntry[]): readonly Command[] {
+function producerCommands(context: Renewing, entries: readonly AccessEntry[]): readonly RedisCommand[] {
   const wanted = producerPasswordRules(context).toSorted();
   return entries
     .filter(({ name }) => syncSetVersionOf(name) !== null)
@@ -108,7 +108,7 @@ function serverOf(record: UserRecord, { target }: Renewing, incarnation: Incarna
 const isUpToDate = (record: UserRecord, server: Server): boolean =>
   !server.isRestarted && server.revision === record.revision;
 
-const notSet = (name: string, advice: string): Finding => ({
+const notSet = (name: string, advice: string): SettingDeviation => ({
   what: `user ${name}`,
   expected: 'the rights and passwords that it has in its group',
   found: 'outdated',
@@ -125,7 +125,7 @@ const WENT_BACK =
  * `revision` is the version of the group's recorded users that the server now has; null if they could not be
  * applied.
  */
-type Renewed = { readonly revision: number | null; readonly findings: readonly Finding[] };
+type Renewed = { readonly revision: number | null; readonly findings: readonly SettingDeviation[] };
 
 /**
  * Brings the server's users up to date. If the server rejects a user's rules, that is reported as a finding and
@@ -135,7 +135,7 @@ export async function renewUsers(
   context: Renewing,
   session: ControlConnection,
   incarnation: Incarnation,
-): Promise<Step<Renewed>> {
+): Promise<ActionStep<Renewed>> {
   const record = recordOf(context.target);
   if (record.revision === 0) return taken({ revision: 0, findings: [] });
   const entries = await readAccessList(session);
@@ -173,7 +173,7 @@ export async function renewUsersIfBehind(
   context: Renewing,
   session: ControlConnection,
   incarnation: Incarnation,
-): Promise<Step<unknown>> {
+): Promise<ActionStep<unknown>> {
   const record = recordOf(context.target);
   return isUpToDate(record, serverOf(record, context, incarnation))
     ? taken(null)

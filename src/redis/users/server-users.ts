@@ -18,9 +18,9 @@ import {
   passwordHashRule,
   ROOT_USER,
 } from '../access-rules.ts';
-import type { Command } from '../connections.ts';
+import type { RedisCommand } from '../connections.ts';
 import type { ControlConnection } from '../control-connection.ts';
-import { type Step, stop, taken } from '../outcome.ts';
+import { type ActionStep, stop, taken } from '../outcome.ts';
 import { openSealedText, sealText } from '../sealed-text.ts';
 import { digestRights, rightsArguments } from './rights.ts';
 
@@ -56,7 +56,9 @@ export const isPasswordRule = (word: string): boolean => word === ANY_PASSWORD |
 export const passwordRules = (sealing: Sealing, passwords: readonly string[]): readonly string[] =>
   passwords.flatMap((sealed) => (sealed === ANY_PASSWORD ? sealed : (open(sealing, sealed) ?? [])));
 
-export async function readAccessList(session: ControlConnection): Promise<Step<readonly AccessEntry[]>> {
+export async function readAccessList(
+  session: ControlConnection,
+): Promise<ActionStep<readonly AccessEntry[]>> {
   const lines = await session.askForStrings(['ACL', 'LIST']);
   return lines.ok ? taken(lines.value.flatMap((line) => parseAccessEntry(line) ?? [])) : lines;
 }
@@ -96,11 +98,11 @@ export function userCommands(
   found: ServerUser,
   wanted: ServerUser,
   isManaged: boolean,
-): readonly Command[] {
+): readonly RedisCommand[] {
   const { name } = wanted;
   if (wanted.rights === NO_USER) return found.rights === NO_USER ? [] : [['ACL', 'DELUSER', name]];
   const passwords = passwordRules(sealing, wanted.passwords);
-  const commands: Command[] = [];
+  const commands: RedisCommand[] = [];
   if (found.rights !== NO_USER && !areSamePasswords(found.passwords, wanted.passwords))
     commands.push(['ACL', 'SETUSER', name, 'resetpass', ...passwords]);
   if (found.rights !== wanted.rights)
@@ -113,7 +115,7 @@ export async function carryUsers(
   sealing: Sealing,
   session: ControlConnection,
   users: readonly ServerUser[],
-): Promise<Step<unknown>> {
+): Promise<ActionStep<unknown>> {
   if (users.length === 0) return taken(null);
   if (users.some(({ passwords }) => passwordRules(sealing, passwords).length < passwords.length))
     return stop('refused', 'otherSecret', 'the node that read the master has another redis.steeringSecret');
@@ -135,7 +137,7 @@ export function renewingAdministrator(
   sealing: Sealing,
   entries: readonly AccessEntry[],
   ofDefault: readonly string[],
-): readonly Command[] {
+): readonly RedisCommand[] {
   const found = entries.find(({ name }) => name === ROOT_USER)?.rules.filter(isPasswordRule);
   const wanted = passwordRules(sealing, ofDefault);
   if (

@@ -1,7 +1,7 @@
 /**
  * Tracks which brokers refuse this node access, and why. It serves only an alert: no decision depends on it.
  */
-import { type BrokerAnswer, type BrokerAsk, hasAnswered } from '../../core/leader/rocketmq-port.ts';
+import { type BrokerAsk, hasAnswered, type RocketmqProbeAnswer } from '../../core/leader/rocketmq-port.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { firstNames } from '../../core/primitives/lists.ts';
 import { LACKS_A_RIGHT } from './broker-access.ts';
@@ -39,7 +39,7 @@ export class AccessRefusals {
   note(
     address: string,
     kind: BrokerAsk['kind'],
-    answer: BrokerAnswer,
+    answer: RocketmqProbeAnswer,
     advice: string | null,
     nowMs: number,
   ): void {

@@ -30,7 +30,7 @@ export type AdminTarget = {
   readonly timeoutMs: number;
 };
 
-export type AdminRequest = {
+export type BrokerAdminRequest = {
   readonly code: AdminRequestCode;
   readonly fields?: Readonly<Record<string, FieldValue>>;
   readonly body?: Buffer;
@@ -86,12 +86,12 @@ export class AdminConnection {
   }
 
   /** Sends a request, and returns the body of a successful answer. */
-  async ask(request: AdminRequest): Promise<Result<Buffer>> {
+  async ask(request: BrokerAdminRequest): Promise<Result<Buffer>> {
     const answer = await this.#answerTo(request);
     return answer.ok ? accepted(answer.value.body) : answer;
   }
 
-  async read<Value>(schema: BodySchema<Value>, request: AdminRequest): Promise<Result<Value>> {
+  async read<Value>(schema: BodySchema<Value>, request: BrokerAdminRequest): Promise<Result<Value>> {
     const body = await this.ask(request);
     if (!body.ok) return body;
     const isNull = request.mayLackBody === true && body.value.length === 0;
@@ -100,19 +100,19 @@ export class AdminConnection {
   }
 
   /** Sends a request, and returns a header field of a successful answer, which has to match `form`. */
-  async readText(field: string, form: RegExp, request: AdminRequest): Promise<Result<string>> {
+  async readText(field: string, form: RegExp, request: BrokerAdminRequest): Promise<Result<string>> {
     const answer = await this.#answerTo(request);
     if (!answer.ok) return answer;
     const text = answer.value.fields.get(field) ?? '';
     return form.test(text) ? accepted(text) : this.#unknownForm(request);
   }
 
-  async readNumber(field: string, request: AdminRequest): Promise<Result<number>> {
+  async readNumber(field: string, request: BrokerAdminRequest): Promise<Result<number>> {
     const digits = await this.readText(field, /^-?\d{1,15}$/, request);
     return digits.ok ? accepted(Number(digits.value)) : digits;
   }
 
-  #unknownForm({ code }: AdminRequest): Result<never> {
+  #unknownForm({ code }: BrokerAdminRequest): Result<never> {
     return refused(
       'brokerRefused',
       `The broker at ${this.#target.address} answers request ${code} in an unknown form.`,
@@ -125,7 +125,7 @@ export class AdminConnection {
     body,
     timeoutMs,
     emptyCode,
-  }: AdminRequest): Promise<Result<RemotingCommand>> {
+  }: BrokerAdminRequest): Promise<Result<RemotingCommand>> {
     const { address, access } = this.#target;
     const request = signed({ code, fields: fieldsOf(fields), ...(body && { body }) }, access.account);
     this.requests += 1;

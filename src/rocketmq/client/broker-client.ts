@@ -9,12 +9,12 @@
 
 import type { Socket } from 'node:net';
 import {
-  type BrokerAnswer,
   type BrokerAsk,
   hasAnswered,
   isMoveAsk,
   type MoveAsk,
   type RocketmqPort,
+  type RocketmqProbeAnswer,
 } from '../../core/leader/rocketmq-port.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
@@ -32,7 +32,7 @@ import { decodeBrokerEpochCache, encodeSyncStateSet } from '../wire/messages/bro
 import { fieldsOf, type RemotingCommand } from '../wire/remoting-command.ts';
 import { AccessRefusals } from './access-refusals.ts';
 import { accountAdvice, type BrokerAccess, closedAdvice, signed, tlsAdvice } from './broker-access.ts';
-import { dial, type Endpoint, endpointOf } from './dial.ts';
+import { type DialAddress, dial, endpointOf } from './dial.ts';
 import { DialBackoff } from './dial-backoff.ts';
 
 /** `DialGuard.mostRequests` bounds the requests to all brokers together. */
@@ -93,7 +93,7 @@ function requestOf(ask: SingleAsk): RequestContent {
   };
 }
 
-function answerOf(ask: BrokerAsk, answer: RemotingCommand, answerMs: number): BrokerAnswer {
+function answerOf(ask: BrokerAsk, answer: RemotingCommand, answerMs: number): RocketmqProbeAnswer {
   const { code, remark } = answer;
   if (code !== RESPONSE.success)
     return { kind: 'answeredError', code, remark: (remark ?? '').slice(0, ROCKETMQ_LIMITS.errorCharacters) };
@@ -138,9 +138,9 @@ type Attempt = {
  * The result when the other side sends no valid frame. It does not quote the bytes: they may be the greeting of another
  * service, and anybody can read pollux's history of events.
  */
-const NO_FRAME: BrokerAnswer = { kind: 'disconnected', error: 'what it sent is no frame' };
+const NO_FRAME: RocketmqProbeAnswer = { kind: 'disconnected', error: 'what it sent is no frame' };
 
-const NEVER_SENT: BrokerAnswer = { kind: 'silent', waitedMs: 0 };
+const NEVER_SENT: RocketmqProbeAnswer = { kind: 'silent', waitedMs: 0 };
 
 const BOUNDS = {
   frameBytes: ROCKETMQ_LIMITS.answerBytes,
@@ -181,7 +181,7 @@ export class BrokerClient implements RocketmqPort {
     this.#accessOf = accessOf;
   }
 
-  async ask(address: string, ask: BrokerAsk, timeoutMs: number): Promise<BrokerAnswer> {
+  async ask(address: string, ask: BrokerAsk, timeoutMs: number): Promise<RocketmqProbeAnswer> {
     const endpoint = endpointOf(address);
     if (this.#isClosed || endpoint === null || isMoveAsk(ask)) return NEVER_SENT;
     const out = this.#out.get(address) ?? 0;
@@ -216,7 +216,7 @@ export class BrokerClient implements RocketmqPort {
     return this.#refusals.text(this.#nowMs(), isKnown);
   }
 
-  #withhold(address: string, reason: WithheldReason): BrokerAnswer {
+  #withhold(address: string, reason: WithheldReason): RocketmqProbeAnswer {
     this.#guard.onWithheld(address, reason);
     return NEVER_SENT;
   }
@@ -233,7 +233,7 @@ export class BrokerClient implements RocketmqPort {
     );
   }
 
-  async #askOnNewConnection(endpoint: Endpoint, attempt: Attempt): Promise<BrokerAnswer> {
+  async #askOnNewConnection(endpoint: DialAddress, attempt: Attempt): Promise<RocketmqProbeAnswer> {
     const { access, startedMs, timeoutMs } = attempt;
     const dialled = await dial({ ...endpoint, tls: access.tls }, timeoutMs, this.#guard.mayDial, (socket) => {
       this.#keep(socket);
@@ -258,7 +258,7 @@ export class BrokerClient implements RocketmqPort {
     }
   }
 
-  async #askOn(socket: Socket, attempt: Attempt): Promise<BrokerAnswer> {
+  async #askOn(socket: Socket, attempt: Attempt): Promise<RocketmqProbeAnswer> {
     const { ask, access, startedMs, timeoutMs } = attempt;
     // The budget limits only the bytes. The request's own deadline limits the time.
     const account = this.#budget.admit(socket, {
@@ -296,7 +296,7 @@ export class BrokerClient implements RocketmqPort {
     outcome: RequestOutcome,
     ask: BrokerAsk,
     { startedMs, answerMs }: { readonly startedMs: number; readonly answerMs: number },
-  ): BrokerAnswer {
+  ): RocketmqProbeAnswer {
     switch (outcome.kind) {
       case 'answered':
         return answerOf(ask, outcome.answer, answerMs);
@@ -318,7 +318,7 @@ export class BrokerClient implements RocketmqPort {
   }
 
   /** The result of a timeout. `waitedMs` is at least 1, because 0 means that nothing was sent. */
-  #silence(startedMs: number): BrokerAnswer {
+  #silence(startedMs: number): RocketmqProbeAnswer {
     return { kind: 'silent', waitedMs: Math.max(1, this.#nowMs() - startedMs) };
   }
 

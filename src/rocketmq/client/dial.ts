@@ -32,10 +32,10 @@ function failed(error: Error): Dialled {
   return NO_ROUTE.has(code) ? { kind: 'unreachable' } : { kind: 'notTried' };
 }
 
-export type Endpoint = { readonly host: string; readonly port: number };
+export type DialAddress = { readonly host: string; readonly port: number };
 
 /** Parses `host:port`, or returns null. Java writes IPv6 hosts without brackets. */
-export function endpointOf(address: string): Endpoint | null {
+export function endpointOf(address: string): DialAddress | null {
   const { host, port } = splitAddress(address);
   const isPort = /^\d{1,5}$/.test(port) && Number(port) >= 1 && Number(port) <= LARGEST_PORT;
   return host === '' || /[\s/]/.test(host) || !isPort ? null : { host, port: Number(port) };
@@ -46,7 +46,7 @@ export function endpointOf(address: string): Endpoint | null {
  * it.
  */
 export function dial(
-  endpoint: Endpoint & { readonly tls: ConnectionOptions | null },
+  endpoint: DialAddress & { readonly tls: ConnectionOptions | null },
   timeoutMs: number,
   mayDial: AddressFilter,
   onSocket: (socket: Socket) => void,

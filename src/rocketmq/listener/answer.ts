@@ -6,29 +6,29 @@ import { RESPONSE, type ResponseCode } from '../wire/codes.ts';
 import { type Damage, damageText } from '../wire/damage.ts';
 import { type FieldValue, fieldsOf, type ResponseParts } from '../wire/remoting-command.ts';
 
-export type Answer = ResponseParts;
+export type RemotingAnswer = ResponseParts;
 
-export const SUCCESS: Answer = { code: RESPONSE.success };
+export const SUCCESS: RemotingAnswer = { code: RESPONSE.success };
 
-export const success = (values: Readonly<Record<string, FieldValue>>, body?: Buffer): Answer => ({
+export const success = (values: Readonly<Record<string, FieldValue>>, body?: Buffer): RemotingAnswer => ({
   code: RESPONSE.success,
   fields: fieldsOf(values),
   ...(body === undefined ? {} : { body }),
 });
 
-export const successBody = (body: Buffer): Answer => ({ code: RESPONSE.success, body });
+export const successBody = (body: Buffer): RemotingAnswer => ({ code: RESPONSE.success, body });
 
 /** An error answer. The remark is escaped, because it may repeat what a broker registered, and `mqadmin` prints it. */
-export const failure = (code: ResponseCode, remark: string): Answer => ({
+export const failure = (code: ResponseCode, remark: string): RemotingAnswer => ({
   code,
   remark: visibleText(remark),
 });
 
 /** The answer to a request whose header or body cannot be read. */
-export const unreadable = (damage: Damage): Answer =>
+export const unreadable = (damage: Damage): RemotingAnswer =>
   failure(RESPONSE.systemError, `the request cannot be read: ${damageText(damage)}`);
 
-export const notSupported = (code: number): Answer =>
+export const notSupported = (code: number): RemotingAnswer =>
   failure(RESPONSE.requestCodeNotSupported, ` request type ${code} not supported`);
 
 /** Maps pollux's refusal codes to RocketMQ's response codes. Any other refusal is a system error with a remark. */
@@ -56,8 +56,11 @@ export const refusalAnswer = (
   { code, message }: Refusal,
   codes: Codes = {},
   otherwise: ResponseCode = RESPONSE.systemError,
-): Answer => failure(codes[code] ?? EVERYWHERE[code] ?? otherwise, message);
+): RemotingAnswer => failure(codes[code] ?? EVERYWHERE[code] ?? otherwise, message);
 
 /** Like `refusalAnswer`, for controller requests: without a leader, the answer is RocketMQ's `controllerNotLeader`. */
-export const controllerRefusal = (refusal: Refusal, codes: Codes = {}, otherwise?: ResponseCode): Answer =>
-  refusalAnswer(refusal, { noLeader: RESPONSE.controllerNotLeader, ...codes }, otherwise);
+export const controllerRefusal = (
+  refusal: Refusal,
+  codes: Codes = {},
+  otherwise?: ResponseCode,
+): RemotingAnswer => refusalAnswer(refusal, { noLeader: RESPONSE.controllerNotLeader, ...codes }, otherwise);

@@ -9,8 +9,8 @@ import { InvariantError } from '../../core/primitives/assert.ts';
 import { accepted, type RefusalCode, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { Command } from '../../core/state/command.ts';
 import { RESPONSE } from '../wire/codes.ts';
-import { type Answer, failure } from './answer.ts';
-import type { Call, ListenerView, Run } from './command.ts';
+import { failure, type RemotingAnswer } from './answer.ts';
+import type { RemotingCall, RocketmqListenerView, Run } from './command.ts';
 
 const WAIT_LIMIT_MS = 2_500;
 /** Brokers wait much longer for the answer to a registration. */
@@ -33,27 +33,33 @@ const LATE = refused(
 );
 
 /** Resolves once the change is applied to this node's state. */
-export async function propose(listener: ListenerView, command: Command): Promise<Result<Done>> {
+export async function propose(listener: RocketmqListenerView, command: Command): Promise<Result<Done>> {
   return done(await inTime(listener, { type: 'propose', command, untilApplied: true }, SHORT_WAIT));
 }
 
 /** Like `propose`, but waits longer, and proposes again after a change of leader, as registrations are idempotent. */
-export async function proposeRegistration(listener: ListenerView, command: Command): Promise<Result<Done>> {
+export async function proposeRegistration(
+  listener: RocketmqListenerView,
+  command: Command,
+): Promise<Result<Done>> {
   return done(await inTime(listener, { type: 'propose', command, untilApplied: true }, LONG_WAIT));
 }
 
-export async function askLeader(listener: ListenerView, request: BrokerSetRequest): Promise<Result<Done>> {
+export async function askLeader(
+  listener: RocketmqListenerView,
+  request: BrokerSetRequest,
+): Promise<Result<Done>> {
   return done(await inTime(listener, { type: 'brokerSet', request }, SHORT_WAIT));
 }
 
 /** Resolves once this node has applied everything that was committed before the call. */
-export async function readBarrier(listener: ListenerView): Promise<Result<null>> {
+export async function readBarrier(listener: RocketmqListenerView): Promise<Result<null>> {
   const reply = await inTime(listener, { type: 'readBarrier' }, SHORT_WAIT);
   return reply.ok ? accepted(null) : reply;
 }
 
 function inTime(
-  listener: ListenerView,
+  listener: RocketmqListenerView,
   request: ClientRequest,
   { timeoutMs, repeated }: Terms,
 ): Promise<ClientReply> {
@@ -70,7 +76,7 @@ function inTime(
  * seconds.
  */
 async function repeat(
-  listener: ListenerView,
+  listener: RocketmqListenerView,
   request: ClientRequest,
   untilMs: number,
   repeated: readonly RefusalCode[],
@@ -94,10 +100,10 @@ function done(reply: ClientReply): Result<Done> {
 const NOT_CURRENT = 'this node cannot confirm that it is current; ask another one';
 const FIRST_CONTROLLER_CODE = 1000;
 
-export const notCurrent = (code: number): Answer =>
+export const notCurrent = (code: number): RemotingAnswer =>
   failure(code > FIRST_CONTROLLER_CODE ? RESPONSE.controllerNotLeader : RESPONSE.systemError, NOT_CURRENT);
 
-function sentElsewhere({ listener, channel, request }: Call): Answer {
+function sentElsewhere({ listener, channel, request }: RemotingCall): RemotingAnswer {
   if (!listener.knownBrokers.isOfBroker(channel.id)) channel.closeSoon(NOT_CURRENT);
   return notCurrent(request.code);
 }

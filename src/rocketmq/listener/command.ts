@@ -6,7 +6,7 @@ import type { SiteName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { RequestCode } from '../wire/codes.ts';
 import type { RemotingCommand } from '../wire/remoting-command.ts';
-import type { Answer } from './answer.ts';
+import type { RemotingAnswer } from './answer.ts';
 import { KnownBrokers } from './known-brokers.ts';
 import { LeftOutTopics } from './left-out-topics.ts';
 import { MasterClaims } from './master-claims.ts';
@@ -138,7 +138,7 @@ export class Parsing {
 }
 
 /** What all commands share. */
-export type ListenerView = {
+export type RocketmqListenerView = {
   readonly options: RocketmqListenerOptions;
   readonly nodeApi: NodeApi;
   readonly clock: ClockPort;
@@ -164,31 +164,31 @@ export type ListenerView = {
   readonly stoppedByGuess: WeakMap<Channel, number>;
 };
 
-export type Call = {
-  readonly listener: ListenerView;
+export type RemotingCall = {
+  readonly listener: RocketmqListenerView;
   readonly channel: Channel;
   readonly request: RemotingCommand;
 };
 
 /** Handles a request. If the request is one-way, the connection drops the answer. */
-export type Run = (call: Call) => NowOrLater<Answer>;
+export type Run = (call: RemotingCall) => NowOrLater<RemotingAnswer>;
 
 export type ListenerCommand = {
   readonly code: RequestCode;
   readonly run: Run;
   /** Names what the request does if only operators may do it, as in `delete a topic`. Null if anybody may. */
-  readonly operatorAction?: (call: Call) => string | null;
+  readonly operatorAction?: (call: RemotingCall) => string | null;
   /**
    * Called for a long request once the start of its body has arrived. If true, the rest is discarded as it
    * arrives.
    */
-  readonly passesOver?: (begun: Call) => boolean;
+  readonly passesOver?: (begun: RemotingCall) => boolean;
 };
 
 export function createListenerView(
   options: RocketmqListenerOptions,
   ports: Pick<RocketmqListenerPorts, 'nodeApi' | 'clock' | 'timers' | 'idcOfAddress' | 'brokers'>,
-): ListenerView {
+): RocketmqListenerView {
   const { nodeApi, clock, timers, idcOfAddress } = ports;
   return {
     options,

@@ -13,14 +13,14 @@ import { Entrance } from '../../net/inbound/entrance.ts';
 import { REQUEST, RESPONSE } from '../wire/codes.ts';
 import { IDLE_MS, RemotingConnection } from '../wire/connection.ts';
 import { REMOTING_LIMITS } from '../wire/limits.ts';
-import { type Answer, failure, notSupported } from './answer.ts';
+import { failure, notSupported, type RemotingAnswer } from './answer.ts';
 import {
-  type Call,
   type Channel,
   createListenerView,
   type ListenerCommand,
-  type ListenerView,
   type NowOrLater,
+  type RemotingCall,
+  type RocketmqListenerView,
 } from './command.ts';
 import { assignQueues } from './commands/assignment.ts';
 import {
@@ -104,7 +104,7 @@ export const COMMANDS: ReadonlyMap<number, ListenerCommand> = new Map(
   ].map((command) => [command.code, command]),
 );
 
-export function dispatch(call: Call): NowOrLater<Answer> {
+export function dispatch(call: RemotingCall): NowOrLater<RemotingAnswer> {
   const command = COMMANDS.get(call.request.code);
   return command === undefined ? notSupported(call.request.code) : command.run(call);
 }
@@ -114,17 +114,17 @@ export function dispatch(call: Call): NowOrLater<Answer> {
  * the connection comes from `rocketmq.operatorRanges`.
  */
 function refusalOf(
-  call: Call,
+  call: RemotingCall,
   isOperator: boolean,
   { guard }: RocketmqListenerPorts,
-): NowOrLater<Answer> | null {
+): NowOrLater<RemotingAnswer> | null {
   const {
     listener,
     channel: { host },
     request,
   } = call;
   const { signatures, self } = listener.options;
-  const busy = (why: string): Promise<Answer> =>
+  const busy = (why: string): Promise<RemotingAnswer> =>
     guard.rates.pause().then(() => failure(RESPONSE.systemBusy, why));
   const listed = permissionOf(request);
   const excess = guard.rates.takeForAddress(host, listed === 'register' ? 'broker' : 'client');
@@ -165,14 +165,14 @@ const BUSY = failure(
 
 /** Runs a request. A large one counts towards the listener's memory budget until it is answered. */
 function dispatchWithinBudget(
-  call: Call,
+  call: RemotingCall,
   bytes: number,
   { guard }: RocketmqListenerPorts,
-): NowOrLater<Answer> {
+): NowOrLater<RemotingAnswer> {
   if (bytes <= SMALL_REQUEST_BYTES) return dispatch(call);
   const release = guard.budget.reserve(bytes);
   if (release === null) return BUSY;
-  let answer: NowOrLater<Answer> | undefined;
+  let answer: NowOrLater<RemotingAnswer> | undefined;
   try {
     answer = dispatch(call);
     return answer;
@@ -185,7 +185,11 @@ function dispatchWithinBudget(
 /** The fields by which operators' requests name what they change. */
 const TARGET_FIELDS = ['clusterName', 'brokerName', 'topic', 'namespace', 'key'];
 
-function dispatchAudited(call: Call, bytes: number, ports: RocketmqListenerPorts): NowOrLater<Answer> {
+function dispatchAudited(
+  call: RemotingCall,
+  bytes: number,
+  ports: RocketmqListenerPorts,
+): NowOrLater<RemotingAnswer> {
   const { listener, channel, request } = call;
   const operation = COMMANDS.get(request.code)?.operatorAction?.(call) ?? null;
   const answer = dispatchWithinBudget(call, bytes, ports);
@@ -269,7 +273,7 @@ export function createRocketmqListener(
 }
 
 function serve(
-  { listener, ports }: { readonly listener: ListenerView; readonly ports: RocketmqListenerPorts },
+  { listener, ports }: { readonly listener: RocketmqListenerView; readonly ports: RocketmqListenerPorts },
   socket: Socket,
   account: Account,
   id: number,

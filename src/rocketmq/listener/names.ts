@@ -15,7 +15,7 @@ import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import type { Fields } from '../wire/remoting-command.ts';
-import type { Call } from './command.ts';
+import type { RemotingCall } from './command.ts';
 
 function name(field: string, value: string): Result<string> {
   if (value.length <= LIMITS.nameCharacters && NAME_PATTERN.test(value)) return accepted(value);
@@ -153,7 +153,7 @@ export function requesterSite(
 }
 
 /** The IDC of a broker. Its registered address takes precedence over the address that it connects from. */
-export function brokerSite({ listener, channel, request }: Call, address: string): SiteName | null {
+export function brokerSite({ listener, channel, request }: RemotingCall, address: string): SiteName | null {
   const own = listener.idcOfAddress(address.replace(/:\d+$/, ''));
   return requesterSite(listener.nodeApi.state(), zoneIn(request.fields).name, own ?? channel.siteByAddress);
 }

@@ -6,12 +6,12 @@
 
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { MetadataState } from '../../core/state/state.ts';
-import type { Answer } from './answer.ts';
+import type { RemotingAnswer } from './answer.ts';
 
 /** Estimated size of an entry without its body: the key, the remark and the map's own memory. */
 const BYTES_BESIDE_BODY = 512;
 
-type Kept = { readonly about: unknown; readonly answer: Answer; readonly bytes: number };
+type Kept = { readonly about: unknown; readonly answer: RemotingAnswer; readonly bytes: number };
 
 export class ReadyAnswers {
   readonly #mostBytes: number;
@@ -35,8 +35,8 @@ export class ReadyAnswers {
     { brokersRevision }: Pick<MetadataState, 'brokersRevision'>,
     key: string,
     about: unknown,
-    make: () => Answer,
-  ): Answer {
+    make: () => RemotingAnswer,
+  ): RemotingAnswer {
     if (brokersRevision !== this.#revision) {
       this.#kept.clear();
       this.#bytes = 0;
@@ -66,5 +66,5 @@ export class ReadyAnswers {
   }
 }
 
-const bytesOf = (key: string, { body }: Answer): number =>
+const bytesOf = (key: string, { body }: RemotingAnswer): number =>
   (body?.length ?? 0) + key.length * 2 + BYTES_BESIDE_BODY;

@@ -41,7 +41,7 @@ import {
 } from '../wire/messages/registration.ts';
 import type { ParsedPiece } from '../wire/messages/stock-registration.ts';
 import { propose, proposeRegistration } from './asking.ts';
-import { andThen, type Call, type ListenerView, type NowOrLater } from './command.ts';
+import { andThen, type NowOrLater, type RemotingCall, type RocketmqListenerView } from './command.ts';
 import type { KnownPiece } from './read-bodies.ts';
 
 /** A registration without its body. */
@@ -56,13 +56,17 @@ export type Outline = {
   readonly head: RegistrationHead | null;
 };
 
-export function outlineOf(request: Call['request'], header: RegistrationHeader, checksum: number): Outline {
+export function outlineOf(
+  request: RemotingCall['request'],
+  header: RegistrationHeader,
+  checksum: number,
+): Outline {
   const dataVersion = findVersion(request.body);
   return { header, checksum, head: dataVersion === null ? null : headOf(header, dataVersion) };
 }
 
 /** Whether a registration holds nothing new. */
-export function isKnown(listener: ListenerView, { head, checksum }: Outline): boolean {
+export function isKnown(listener: RocketmqListenerView, { head, checksum }: Outline): boolean {
   if (head === null) return false;
   const state = listener.nodeApi.state();
   const standing = registrationStanding(state, head);
@@ -83,7 +87,7 @@ const TAKEN: Result<null> = accepted(null);
  * Processes a registration. It fails if the state machine refuses a command, if the body cannot be parsed, or if the
  * body was discarded as known and the state has changed since.
  */
-export function register(call: Call, outline: Outline): NowOrLater<Result<null>> {
+export function register(call: RemotingCall, outline: Outline): NowOrLater<Result<null>> {
   const { listener, request } = call;
   const { header, checksum } = outline;
   const atArrival = versionInState(listener.nodeApi.state(), header);
@@ -105,7 +109,7 @@ async function commitAndRemember(taking: Taking, checksum: number, bytes: number
   return taken.ok ? conclude(taking, checksum, taken.value === 'noRoom') : taken;
 }
 
-function readingOf(call: Call, outline: Outline): NowOrLater<Result<Reading>> {
+function readingOf(call: RemotingCall, outline: Outline): NowOrLater<Result<Reading>> {
   const { listener, request } = call;
   if (request.isPassedOver === true) return refused('overloaded', FORGOTTEN);
   return request.body.length < LONG_BODY_BYTES
@@ -128,12 +132,12 @@ type Reading = {
 
 type Taking = {
   readonly reading: Reading;
-  readonly listener: ListenerView;
+  readonly listener: RocketmqListenerView;
   /** The broker's data version in the state when the registration arrived. */
   readonly atArrival: DataVersion | null;
 };
 
-function read({ listener, request }: Call, { header, checksum }: Outline): Result<Reading> {
+function read({ listener, request }: RemotingCall, { header, checksum }: Outline): Result<Reading> {
   if (bodyChecksum(request) !== checksum) return refused('invalidRequest', 'crc32 not match');
   const state = listener.nodeApi.state();
   const decoded = decodeRegisterBrokerBody(request, listener.bodies.pieces(state, header.name));
@@ -160,7 +164,7 @@ const RESTORING_MS = 60_000;
 
 function goneTopics(
   state: MetadataState,
-  request: Call['request'],
+  request: RemotingCall['request'],
   { name }: RegistrationHead,
   skippedCount: number,
   { topics }: Reported,
@@ -408,7 +412,7 @@ function remember(
  * refused, and the next registration proposes it again.
  */
 function noteLeftOut(
-  listener: ListenerView,
+  listener: RocketmqListenerView,
   { name, address }: RegistrationHeader,
   topics: readonly LeftOutTopic[],
   isWhole: boolean,

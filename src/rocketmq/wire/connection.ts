@@ -16,7 +16,7 @@ import {
   createRequest,
   createResponse,
   type RemotingCommand,
-  type RequestParts,
+  type RemotingRequestParts,
   type ResponseParts,
 } from './remoting-command.ts';
 
@@ -91,7 +91,7 @@ export type ConnectionHandlers = {
   onEnd(end: ConnectionEnd): void;
 };
 
-export type RequestContent = Omit<RequestParts, 'opaque' | 'isOneWay'>;
+export type RequestContent = Omit<RemotingRequestParts, 'opaque' | 'isOneWay'>;
 
 type Asked = { readonly settle: (outcome: RequestOutcome) => void; readonly stopTimer: () => void };
 
@@ -271,7 +271,7 @@ export class RemotingConnection {
     else this.#send(frame);
   }
 
-  #ask(parts: RequestParts): void {
+  #ask(parts: RemotingRequestParts): void {
     const frame = encodeFrame(createRequest(parts));
     assert(frame !== 'tooLarge', 'requests of this side are small');
     this.#send(frame);

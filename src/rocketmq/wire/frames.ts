@@ -21,7 +21,7 @@ const LONG_BYTES = 16 * 1024;
  * pieces are copied into blocks, so that many of them do not become many objects. Invariant: bytes that were handed
  * out are never overwritten.
  */
-export class Pieces {
+export class FramePieces {
   #pieces: Buffer[] = [];
   #bytes = 0;
   /** The block that short pieces are copied into, and how much of it is filled. */
@@ -137,7 +137,7 @@ export type PassesOver = (begun: RemotingCommand, frameBytes: number) => boolean
 export class FrameReader {
   readonly #limitBytes: number;
   readonly #passesOver: PassesOver;
-  readonly #pieces = new Pieces();
+  readonly #pieces = new FramePieces();
   /** The frame that is arriving, once its beginning is there. */
   #arriving: RemotingCommand | null = null;
   /** Bytes still to come of a body that is being discarded. */

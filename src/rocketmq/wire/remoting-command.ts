@@ -111,7 +111,7 @@ export function fieldsOf(values: Readonly<Record<string, FieldValue>>): Fields {
   return fields;
 }
 
-export type RequestParts = {
+export type RemotingRequestParts = {
   readonly code: RequestCode | AdminRequestCode;
   readonly opaque: number;
   readonly isOneWay?: boolean;
@@ -120,7 +120,7 @@ export type RequestParts = {
   readonly serializeType?: SerializeType;
 };
 
-export const createRequest = (parts: RequestParts): RemotingCommand => ({
+export const createRequest = (parts: RemotingRequestParts): RemotingCommand => ({
   code: parts.code,
   language: OUR_LANGUAGE,
   version: OUR_VERSION,

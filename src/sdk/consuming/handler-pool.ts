@@ -10,7 +10,7 @@ import type { MemberSettings } from './delivery.ts';
 import { CONSUMER_LIMITS } from './limits.ts';
 
 /** Measures throughput: the number of messages handled in this period or in the last one, whichever is more. */
-export class Pace {
+export class ThroughputMeter {
   readonly #periodMs: number;
   #period = 0;
   #current = 0;
@@ -44,7 +44,7 @@ export type Room = { readonly count: number; readonly bytes: number };
  * A handler slot that is reserved for a message which may have crashed a process. The attempt is recorded at the
  * broker before the handler runs, so that another crash counts against the message.
  */
-export type Trial = {
+export type TrialSlot = {
   /** The handler was called, so the next trial may be prepared. */
   begun(): void;
   end(): void;
@@ -56,11 +56,11 @@ export type PooledQueue = {
   /** Starts the queue's next handler with up to `most` messages. Returns false if no message can start now. */
   beginNext(most: number): boolean;
   /**
-   * The kind of `Trial` (a run of a message suspected of causing a crash) that the queue needs, if any. At most one
+   * The kind of `TrialSlot` (a run of a message suspected of causing a crash) that the queue needs, if any. At most one
    * trial of the kind `alone` runs at a time.
    */
   wantedTrial(): 'alone' | 'ordinary' | null;
-  grantTrial(trial: Trial): void;
+  grantTrial(trial: TrialSlot): void;
 };
 
 export class HandlerPool {
@@ -71,7 +71,7 @@ export class HandlerPool {
   readonly #paceMs: number;
   readonly #maxBytes: number;
   readonly #isLoop: boolean;
-  readonly #pace: Pace;
+  readonly #pace: ThroughputMeter;
   readonly #pacer: Pacer;
   readonly #demand: MemberSettings['demand'];
   #isWaitingForRate = false;
@@ -87,8 +87,8 @@ export class HandlerPool {
   #held = 0;
   #reserved = 0;
   #bytes = 0;
-  #preparedTrial: Trial | null = null;
-  #loneTrial: Trial | null = null;
+  #preparedTrial: TrialSlot | null = null;
+  #loneTrial: TrialSlot | null = null;
   #sliceFromMs: number | null = null;
   #isSliceOver = false;
   #isFilling = false;
@@ -110,7 +110,7 @@ export class HandlerPool {
     this.maxPrefetch = settings.maxPrefetch ?? Math.max(CONSUMER_LIMITS.defaultPrefetch, this.#batchSize);
     this.#maxBytes = settings.maxBufferedBytes ?? CONSUMER_LIMITS.defaultBufferedBytes;
     this.#isLoop = settings.isLoop ?? false;
-    this.#pace = new Pace(paceMs);
+    this.#pace = new ThroughputMeter(paceMs);
   }
 
   get givenUp(): number {
@@ -299,7 +299,7 @@ export class HandlerPool {
       if (wanted === 'alone' && this.#loneTrial !== null) continue;
       this.#awaitingTrial.delete(queue);
       if (wanted === null) continue;
-      const trial: Trial = {
+      const trial: TrialSlot = {
         begun: () => {
           if (this.#preparedTrial === trial) this.#preparedTrial = null;
           this.#planTurn();

@@ -6,8 +6,8 @@
 import { ownerKey } from '../../core/streams/keys.ts';
 import { ACKNOWLEDGE_LATE } from '../../core/streams/ownership-scripts.ts';
 import { CONSUMER_LIMITS } from './limits.ts';
-import { type Master, openMaster } from './master-access.ts';
-import type { Job, MemberContext } from './queue-work.ts';
+import { openMaster, type RoutedMaster } from './master-access.ts';
+import type { HandlerJob, MemberContext } from './queue-work.ts';
 import type { TimedLink, Words } from './waiting.ts';
 
 export class LateSuccesses {
@@ -20,7 +20,7 @@ export class LateSuccesses {
     this.#context = context;
   }
 
-  add(master: Master, stream: string, isOrdered: boolean, jobs: readonly Job[]): void {
+  add(master: RoutedMaster, stream: string, isOrdered: boolean, jobs: readonly HandlerJob[]): void {
     if (this.#state === 'closed') return;
     const { consumerGroup } = this.#context.settings;
     const { idsPerCall, lateCalls } = CONSUMER_LIMITS;
@@ -42,7 +42,7 @@ export class LateSuccesses {
     this.#link?.close();
   }
 
-  async #send(master: Master): Promise<void> {
+  async #send(master: RoutedMaster): Promise<void> {
     this.#state = 'sending';
     const link = await openMaster(this.#context, master, 'late').catch(() => null);
     this.#link = link;

@@ -8,7 +8,7 @@ import type { Instant } from '../../core/primitives/instant.ts';
 import type { Refusal } from '../../core/primitives/refusal.ts';
 import type { LeaseStandby } from '../ports.ts';
 import { CONSUMER_LIMITS } from './limits.ts';
-import { type Master, targetOf } from './master-access.ts';
+import { type RoutedMaster, targetOf } from './master-access.ts';
 import { type Claimant, type Renewal, renewalWords } from './queue-store.ts';
 import type { MemberContext } from './queue-work.ts';
 
@@ -42,7 +42,7 @@ export class Lease {
   }
 
   /** Tells the standby thread which queue claims to renew if this method is not called again in time. */
-  cover(master: Master, claimant: Claimant, renewals: readonly Renewal[]): void {
+  cover(master: RoutedMaster, claimant: Claimant, renewals: readonly Renewal[]): void {
     const { times, settings } = this.#context;
     this.#standby?.plan({
       target: targetOf(this.#context, master, 'standby'),

@@ -9,7 +9,7 @@ import { answerOf, type BrokerError, isRefusal, TimedLink } from './waiting.ts';
  * A master, with the Redis user to log in as and the slave count for WAIT. pollux deletes `user` before `waitCount`
  * becomes too low for the group's write policy, so a client cannot go on with an outdated count.
  */
-export type Master = {
+export type RoutedMaster = {
   readonly group: string;
   readonly epoch: number;
   readonly address: string;
@@ -20,14 +20,14 @@ export type Master = {
 const DENIED = /NOPERM|ACL failure|user executing the script|unknown command/i;
 export const RIGHTS = '+@stream +@hash +eval +evalsha +exists +time +wait +memory|usage ~pollux:*';
 
-export const masterOf = ({ group, epoch, master, write }: RouteGroup): Master | null =>
+export const masterOf = ({ group, epoch, master, write }: RouteGroup): RoutedMaster | null =>
   master === null || write === null
     ? null
     : { group, epoch, address: master.address, user: write.user, waitCount: write.waitCount };
 
 export const targetOf = (
   { settings: { username } }: MemberContext,
-  { group, address, user }: Master,
+  { group, address, user }: RoutedMaster,
   purpose: string,
 ): BrokerTarget => ({
   address,
@@ -39,7 +39,7 @@ export const targetOf = (
 /** Connects to the master. Rejects with BrokerError. */
 export async function openMaster(
   context: MemberContext,
-  master: Master,
+  master: RoutedMaster,
   purpose: string,
 ): Promise<TimedLink> {
   const opened = await context.openLink(targetOf(context, master, purpose));

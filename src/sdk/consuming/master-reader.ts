@@ -13,7 +13,7 @@ import { describeError } from '../sdk-event.ts';
 import { LateSuccesses } from './late-successes.ts';
 import { Lease } from './lease.ts';
 import { CONSUMER_LIMITS } from './limits.ts';
-import { deniesScripts, type Master, openMaster, problemOf, RIGHTS } from './master-access.ts';
+import { deniesScripts, openMaster, problemOf, RIGHTS, type RoutedMaster } from './master-access.ts';
 import { PlainStore } from './plain-store.ts';
 import { type QueueHost, QueueReader } from './queue-reader.ts';
 import {
@@ -24,7 +24,7 @@ import {
   type Start,
   scriptStore,
 } from './queue-store.ts';
-import type { Job, MemberContext } from './queue-work.ts';
+import type { HandlerJob, MemberContext } from './queue-work.ts';
 import { TakeSize } from './take-size.ts';
 import { BrokerError, listOf, Sleeper, type TimedLink } from './waiting.ts';
 
@@ -41,7 +41,7 @@ type MasterHost = {
 
 /** The connections of one attempt to read from a master, from opening them until the first failure. */
 type Connections = {
-  readonly master: Master;
+  readonly master: RoutedMaster;
   readonly links: Set<TimedLink>;
   readonly leaseSleeper: Sleeper;
   readonly wakeSleeper: Sleeper;
@@ -71,7 +71,7 @@ export class MasterReader implements QueueHost {
    */
   readonly #marks = new Map<QueueReader, { readonly mark: string; readonly sinceMs: number }>();
   #wanted: ReadonlyMap<string, WantedQueue> = new Map();
-  #master: Master | null = null;
+  #master: RoutedMaster | null = null;
   #connections: Connections | null = null;
   #cancelReconnect: (() => void) | null = null;
   #failures = 0;
@@ -105,7 +105,7 @@ export class MasterReader implements QueueHost {
   }
 
   /** Switches to the master of a new route. `master` is null during a failover. */
-  follow(master: Master | null): void {
+  follow(master: RoutedMaster | null): void {
     if (JSON.stringify(master) === JSON.stringify(this.#master)) return;
     this.#disconnect('the route has changed');
     if (master?.epoch !== this.#master?.epoch) this.#marks.clear();
@@ -134,7 +134,7 @@ export class MasterReader implements QueueHost {
     for (const queue of [...this.#queues.values()]) queue.end();
   }
 
-  onLateSuccesses(stream: string, isOrdered: boolean, jobs: readonly Job[]): void {
+  onLateSuccesses(stream: string, isOrdered: boolean, jobs: readonly HandlerJob[]): void {
     if (this.#master !== null && this.#mayRunScripts)
       this.#lateSuccesses.add(this.#master, stream, isOrdered, jobs);
   }
@@ -364,7 +364,7 @@ export class MasterReader implements QueueHost {
     return hasClaimed;
   }
 
-  #claimFor(queue: QueueReader, { epoch }: Master): Claim {
+  #claimFor(queue: QueueReader, { epoch }: RoutedMaster): Claim {
     const { time, times } = this.#context;
     const seen = this.#marks.get(queue);
     const hasExpired = seen !== undefined && time.now().monotonicMs - seen.sinceMs >= times.leaseMs;

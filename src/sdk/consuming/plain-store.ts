@@ -12,13 +12,13 @@ import type {
   Claim,
   ClaimAnswer,
   Claimant,
-  Entry,
-  Hold,
+  FetchedEntry,
   Pending,
+  QueueHold,
   QueueStore,
   Renewal,
   Take,
-  Taken,
+  TakenEntries,
 } from './queue-store.ts';
 import { isRefusal, listOf, type TimedLink } from './waiting.ts';
 
@@ -73,7 +73,7 @@ export class PlainStore implements QueueStore {
     return renewals.map(() => true);
   }
 
-  async adopt({ stream }: Hold, idleMs: number): ReturnType<QueueStore['adopt']> {
+  async adopt({ stream }: QueueHold, idleMs: number): ReturnType<QueueStore['adopt']> {
     const found = { adopted: 0, trimmed: 0, others: 0 };
     let cursor = '0-0';
     do {
@@ -86,7 +86,7 @@ export class PlainStore implements QueueStore {
     return found;
   }
 
-  async pending({ stream }: Hold, afterId: string): Promise<readonly Pending[]> {
+  async pending({ stream }: QueueHold, afterId: string): Promise<readonly Pending[]> {
     const entries = await this.#read(stream, CONSUMER_LIMITS.idsPerCall, afterId);
     const nowMs = this.#time.now().monotonicMs;
     return entries.map(idOf).map((entryId) => {
@@ -95,7 +95,7 @@ export class PlainStore implements QueueStore {
     });
   }
 
-  async take({ stream }: Hold, { acknowledged, again, count, isOrdered }: Take): Promise<Taken> {
+  async take({ stream }: QueueHold, { acknowledged, again, count, isOrdered }: Take): Promise<TakenEntries> {
     if (acknowledged.length > 0) await this.#link.call(['XACK', stream, this.#group, ...acknowledged]);
     for (const entryId of acknowledged) this.#notes.get(stream)?.delete(entryId);
     const readAgain = async (entryId: string): Promise<readonly BrokerReply[]> =>
@@ -116,7 +116,7 @@ export class PlainStore implements QueueStore {
     };
   }
 
-  async note({ stream }: Hold, notes: readonly Attempts[]): Promise<readonly string[]> {
+  async note({ stream }: QueueHold, notes: readonly Attempts[]): Promise<readonly string[]> {
     const atMs = this.#time.now().monotonicMs;
     for (const note of notes) this.#notes.get(stream)?.set(note.entryId, { ...note, atMs });
     return [];
@@ -131,7 +131,7 @@ export class PlainStore implements QueueStore {
     return true;
   }
 
-  async release({ stream }: Hold): Promise<void> {
+  async release({ stream }: QueueHold): Promise<void> {
     this.#notes.delete(stream);
   }
 
@@ -192,7 +192,7 @@ export class PlainStore implements QueueStore {
     return listOf(listOf(found)[1]);
   }
 
-  #entryOf(entry: BrokerReply): Entry {
+  #entryOf(entry: BrokerReply): FetchedEntry {
     const fields = listOf(listOf(entry)[1]).filter((field) => Buffer.isBuffer(field));
     const isForAnother = fields.some(
       (name, at) => at % 2 === 0 && String(name) === ONLY_FOR_FIELD && String(fields[at + 1]) !== this.#group,

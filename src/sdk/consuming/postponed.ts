@@ -5,7 +5,7 @@ import type { MemberSettings } from './delivery.ts';
 import { CONSUMER_LIMITS } from './limits.ts';
 import type { Attempts, Pending } from './queue-store.ts';
 
-export type Waiting = Attempts & { readonly dueMs: number };
+export type PostponedAttempts = Attempts & { readonly dueMs: number };
 
 export const retryDelayMs = ({ firstRetryMs, longestRetryMs }: RetryPolicy, attempts: number): number =>
   firstRetryMs === 0 ? 0 : pauseMs({ first: firstRetryMs, longest: longestRetryMs }, attempts);
@@ -24,8 +24,8 @@ type Circumstances = {
  */
 export class Postponed {
   /** Entries that may have crashed a process. Their attempts are recorded at the broker before the handler runs. */
-  suspects: Waiting[] = [];
-  #others: Waiting[] = [];
+  suspects: PostponedAttempts[] = [];
+  #others: PostponedAttempts[] = [];
   readonly #mostSuspects: number;
   readonly #hasTrials: boolean;
 
@@ -63,7 +63,7 @@ export class Postponed {
   }
 
   /** Inserts an entry by its due time. Only for unordered queues. */
-  add(one: Waiting): void {
+  add(one: PostponedAttempts): void {
     let low = 0;
     let high = this.#others.length;
     while (low < high) {
@@ -76,7 +76,7 @@ export class Postponed {
   }
 
   /** Puts entries that are due back at the front. */
-  putBack(waiting: readonly Waiting[]): void {
+  putBack(waiting: readonly PostponedAttempts[]): void {
     this.#others.unshift(...waiting);
   }
 
@@ -86,7 +86,7 @@ export class Postponed {
     return count;
   }
 
-  remove(count: number): readonly Waiting[] {
+  remove(count: number): readonly PostponedAttempts[] {
     return this.#others.splice(0, count);
   }
 

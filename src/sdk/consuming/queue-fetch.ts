@@ -6,8 +6,8 @@ import type { Instant } from '../../core/primitives/instant.ts';
 import { inWholeBatches } from './batches.ts';
 import type { Room } from './handler-pool.ts';
 import { CONSUMER_LIMITS } from './limits.ts';
-import type { Waiting } from './postponed.ts';
-import type { Entry, Taken } from './queue-store.ts';
+import type { PostponedAttempts } from './postponed.ts';
+import type { FetchedEntry, TakenEntries } from './queue-store.ts';
 import type { MemberContext } from './queue-work.ts';
 import type { TakeSize } from './take-size.ts';
 
@@ -40,15 +40,19 @@ export function wantedEntries({ batchSize, freeCalls, pace, ready, lastFetch }: 
 type Taker = {
   readonly context: MemberContext;
   readonly takeSize: TakeSize;
-  take(again: readonly Waiting[], room: Room): Promise<Taken>;
+  take(again: readonly PostponedAttempts[], room: Room): Promise<TakenEntries>;
   mayGoOn(now: Instant): boolean;
 };
 
 /** Fetches the entries `again`, or else new ones, until the room is full, the queue has no more, or `takeMs` is over. */
-export async function fetchEntries(again: readonly Waiting[], room: Room, taker: Taker): Promise<Taken> {
+export async function fetchEntries(
+  again: readonly PostponedAttempts[],
+  room: Room,
+  taker: Taker,
+): Promise<TakenEntries> {
   const { time, times } = taker.context;
   const endMs = time.now().monotonicMs + times.takeMs;
-  const entries: Entry[] = [];
+  const entries: FetchedEntry[] = [];
   let left = again;
   let freeBytes = room.bytes;
   for (;;) {

@@ -11,14 +11,22 @@ import { streamKey } from '../../core/streams/keys.ts';
 import { firstGenerationOf, STALE_GENERATION } from '../../core/streams/ownership-scripts.ts';
 import type { Queue } from '../../core/streams/session-messages.ts';
 import { becomesDeadLetter, type FailureKind } from './batches.ts';
-import type { PooledQueue, Room, Trial } from './handler-pool.ts';
+import type { PooledQueue, Room, TrialSlot } from './handler-pool.ts';
 import type { Lease } from './lease.ts';
 import { CONSUMER_LIMITS } from './limits.ts';
-import { Postponed, retryDelayMs, type Waiting } from './postponed.ts';
+import { Postponed, type PostponedAttempts, retryDelayMs } from './postponed.ts';
 import { fetchEntries, wantedEntries } from './queue-fetch.ts';
 import { nameOf, QueueReports } from './queue-reports.ts';
-import type { Claimed, EndedClaim, Hold, Pending, QueueStore, Renewal, Taken } from './queue-store.ts';
-import { type Job, type MemberContext, QueueWork } from './queue-work.ts';
+import type {
+  Claimed,
+  EndedClaim,
+  Pending,
+  QueueHold,
+  QueueStore,
+  Renewal,
+  TakenEntries,
+} from './queue-store.ts';
+import { type HandlerJob, type MemberContext, QueueWork } from './queue-work.ts';
 import type { TakeSize } from './take-size.ts';
 import { BrokerError, isRefusal } from './waiting.ts';
 
@@ -26,7 +34,7 @@ import { BrokerError, isRefusal } from './waiting.ts';
 export type QueueHost = {
   readonly lease: Pick<Lease, 'holdsAt' | 'describe'>;
   readonly takeSize: TakeSize;
-  onLateSuccesses(stream: string, isOrdered: boolean, jobs: readonly Job[]): void;
+  onLateSuccesses(stream: string, isOrdered: boolean, jobs: readonly HandlerJob[]): void;
   onDrained(): void;
   onOwnerChanged(): void;
   onEnded(queue: QueueReader): void;
@@ -34,7 +42,7 @@ export type QueueHost = {
 };
 
 /** The state of one claim of the queue on one connection. It is discarded when the claim or the connection ends. */
-type Tenure = Hold & {
+type Tenure = QueueHold & {
   readonly store: QueueStore;
   /** Entries that are acknowledged without a handler. */
   readonly skipped: string[];
@@ -81,7 +89,7 @@ export class QueueReader implements PooledQueue {
   #isClaiming = false;
   #wasAbandoned = false;
   #keepsClaim = false;
-  #trial: Trial | null = null;
+  #trial: TrialSlot | null = null;
   #lastFetch = { count: 0, bytesEach: 1, wasNew: true, hasMore: false };
   #alarm: { readonly atMs: number; readonly cancel: () => void } | null = null;
   #cancelStageTimer: () => void = () => undefined;
@@ -297,7 +305,7 @@ export class QueueReader implements PooledQueue {
     return suspect.isOpen || suspect.attempts + 1 >= this.#context.retry().maxAttempts ? 'alone' : 'ordinary';
   }
 
-  grantTrial(trial: Trial): void {
+  grantTrial(trial: TrialSlot): void {
     this.#trial = trial;
     this.#context.pool.advanceSoon(this);
   }
@@ -438,7 +446,11 @@ export class QueueReader implements PooledQueue {
   }
 
   /** Fetches entries, and in the same call acknowledges the messages that have been handled. */
-  async #take(tenure: Tenure, again: readonly { readonly entryId: string }[], room: Room): Promise<Taken> {
+  async #take(
+    tenure: Tenure,
+    again: readonly { readonly entryId: string }[],
+    room: Room,
+  ): Promise<TakenEntries> {
     const handled = this.#work.handled.slice(0, CONSUMER_LIMITS.idsPerCall).map(({ entryId }) => entryId);
     const taken = await tenure.store.take(tenure, {
       acknowledged: handled.concat(tenure.skipped.splice(0)),
@@ -454,11 +466,11 @@ export class QueueReader implements PooledQueue {
     return taken;
   }
 
-  async #fetch(tenure: Tenure, again: readonly Waiting[], room: Room): Promise<void> {
+  async #fetch(tenure: Tenure, again: readonly PostponedAttempts[], room: Room): Promise<void> {
     const { pool, time } = this.#context;
     const wasNew = again.length === 0;
     if (wasNew) tenure.hasNews = false;
-    let taken: Taken;
+    let taken: TakenEntries;
     try {
       taken = await fetchEntries(again, room, {
         context: this.#context,
@@ -494,7 +506,7 @@ export class QueueReader implements PooledQueue {
     if (wasNew) this.#noteProgress(tenure, taken, nowMs);
   }
 
-  #noteProgress(tenure: Tenure, taken: Taken, nowMs: number): void {
+  #noteProgress(tenure: Tenure, taken: TakenEntries, nowMs: number): void {
     const { times } = this.#context;
     tenure.lastTakenId = taken.rest.at(-1) ?? taken.entries.at(-1)?.entryId ?? tenure.lastTakenId;
     if (taken.newestId !== null && isLater(taken.newestId, tenure.newestId)) tenure.newestId = taken.newestId;
@@ -511,10 +523,14 @@ export class QueueReader implements PooledQueue {
     }
   }
 
-  #jobsOf(tenure: Tenure, { entries }: Taken, known: ReadonlyMap<string, Waiting>): readonly Job[] {
+  #jobsOf(
+    tenure: Tenure,
+    { entries }: TakenEntries,
+    known: ReadonlyMap<string, PostponedAttempts>,
+  ): readonly HandlerJob[] {
     const work = this.#work;
     const touchedAtMs = this.#context.time.now().monotonicMs;
-    const jobs: Job[] = [];
+    const jobs: HandlerJob[] = [];
     work.renewSignal();
     for (const { entryId, message, bytes } of entries) {
       if (typeof message === 'string' || !isSubscribed(this.#context.settings.tags, message)) {
@@ -611,7 +627,7 @@ export class QueueReader implements PooledQueue {
   }
 
   /** Runs a message that may have crashed a process: records the attempt at the broker, and then calls the handler. */
-  async #runTrial(tenure: Tenure, trial: Trial): Promise<void> {
+  async #runTrial(tenure: Tenure, trial: TrialSlot): Promise<void> {
     const { pool, time } = this.#context;
     let isRunning = false;
     this.#trial = null;

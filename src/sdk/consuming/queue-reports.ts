@@ -3,10 +3,10 @@ import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { deadLettersKey, missedByConsumersNote } from '../../core/streams/keys.ts';
 import type { Queue } from '../../core/streams/session-messages.ts';
-import type { EndedClaim, Hold, QueueStore } from './queue-store.ts';
+import type { EndedClaim, QueueHold, QueueStore } from './queue-store.ts';
 import type { FailedJob, MemberContext } from './queue-work.ts';
 
-type StoreHold = Hold & { readonly store: QueueStore };
+type StoreHold = QueueHold & { readonly store: QueueStore };
 
 export const nameOf = ({ queue, topic, group }: Queue): string =>
   `queue ${queue} of topic ${topic} on ${group}`;

@@ -49,8 +49,8 @@ export type Claimed = {
 
 export type ClaimAnswer = Claimed | { readonly was: 'held'; readonly mark: string };
 
-export type Hold = { readonly stream: string; readonly generation: number };
-export type Renewal = Hold & { readonly entryIds: readonly string[] };
+export type QueueHold = { readonly stream: string; readonly generation: number };
+export type Renewal = QueueHold & { readonly entryIds: readonly string[] };
 
 /** How often an entry's handler has started. `isOpen`: no result of the last attempt was recorded. */
 export type Attempts = { readonly entryId: string; readonly attempts: number; readonly isOpen: boolean };
@@ -68,14 +68,14 @@ export type Take = {
   readonly wantsNewest: boolean;
 };
 
-export type Entry = {
+export type FetchedEntry = {
   readonly entryId: string;
   readonly message: ReceivedMessage | 'malformed' | 'forAnotherGroup';
   readonly bytes: number;
 };
 
-export type Taken = {
-  readonly entries: readonly Entry[];
+export type TakenEntries = {
+  readonly entries: readonly FetchedEntry[];
   /** Entries that are now pending but were not returned, because they exceeded the byte limit. */
   readonly rest: readonly string[];
   readonly trimmed: number;
@@ -108,19 +108,25 @@ export type QueueStore = {
   renew(renewals: readonly Renewal[]): Promise<readonly boolean[]>;
   /** Takes over idle entries of other consumers. `others` counts the consumers that still have pending entries. */
   adopt(
-    hold: Hold,
+    hold: QueueHold,
     idleMs: number,
     ownIdleMs: number,
   ): Promise<Readonly<Record<'adopted' | 'trimmed' | 'others', number>>>;
   /** Lists one page of the queue's pending entries, oldest first. */
-  pending(hold: Hold, afterId: string): Promise<readonly Pending[]>;
-  take(hold: Hold, take: Take): Promise<Taken>;
+  pending(hold: QueueHold, afterId: string): Promise<readonly Pending[]>;
+  take(hold: QueueHold, take: Take): Promise<TakenEntries>;
   /** Records attempts. Returns the ids of entries that were trimmed meanwhile. */
-  note(hold: Hold, notes: readonly (Attempts & { readonly reason?: string })[]): Promise<readonly string[]>;
-  putAside(hold: Hold, letter: DeadLetter): Promise<'putAside' | 'full' | 'trimmed' | 'settled' | 'unable'>;
+  note(
+    hold: QueueHold,
+    notes: readonly (Attempts & { readonly reason?: string })[],
+  ): Promise<readonly string[]>;
+  putAside(
+    hold: QueueHold,
+    letter: DeadLetter,
+  ): Promise<'putAside' | 'full' | 'trimmed' | 'settled' | 'unable'>;
   /** Returns whether the Stream was deleted since that claim, and if so adds its unhandled messages to the leader's note. */
-  noteDeletion(hold: Hold, since: EndedClaim, note: NotePlace): Promise<boolean>;
-  release(hold: Hold): Promise<void>;
+  noteDeletion(hold: QueueHold, since: EndedClaim, note: NotePlace): Promise<boolean>;
+  release(hold: QueueHold): Promise<void>;
 };
 
 export const renewalWords = (
@@ -138,8 +144,8 @@ export const renewalWords = (
 export function scriptStore(work: TimedLink, leases: TimedLink, claimant: Claimant): QueueStore {
   const { consumerGroup, session, member } = claimant;
   const { idsPerCall, deadLetters, deadLetterBytes } = CONSUMER_LIMITS;
-  const keysOf = ({ stream }: Claim | Hold): Words => [stream, ownerKey(stream, consumerGroup)];
-  const asOwner = (script: string, hold: Hold, values: Words, keys: Words = []): Promise<BrokerReply> =>
+  const keysOf = ({ stream }: Claim | QueueHold): Words => [stream, ownerKey(stream, consumerGroup)];
+  const asOwner = (script: string, hold: QueueHold, values: Words, keys: Words = []): Promise<BrokerReply> =>
     work.run(script, [...keysOf(hold), ...keys], [consumerGroup, session, hold.generation, ...values]);
   return {
     claim: async (claims) => {
@@ -218,7 +224,7 @@ function pendingOf(reply: BrokerReply): Pending {
   };
 }
 
-function takenOf(reply: BrokerReply): Taken {
+function takenOf(reply: BrokerReply): TakenEntries {
   const [heads, bodies, rest, trimmed, stateWord, newestId] = listOf(reply);
   const state = String(stateWord);
   return {
@@ -250,8 +256,8 @@ class PackedEntries {
     this.#isAscii = isAscii(heads);
   }
 
-  all(): readonly Entry[] {
-    const entries: Entry[] = [];
+  all(): readonly FetchedEntry[] {
+    const entries: FetchedEntry[] = [];
     while (this.#at < this.#heads.length) {
       const before = this.#at + this.#bodyAt;
       const entryId = this.#characters.slice(this.#at, this.#characters.indexOf(' ', this.#at));
@@ -262,7 +268,7 @@ class PackedEntries {
     return entries;
   }
 
-  #message(): Entry['message'] {
+  #message(): FetchedEntry['message'] {
     if (this.#skips('!')) return 'malformed';
     if (this.#skips('>')) return 'forAnotherGroup';
     const isResent = this.#skips('+');

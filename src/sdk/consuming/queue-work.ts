@@ -13,11 +13,11 @@ import type { Queue, RetryPolicy } from '../../core/streams/session-messages.ts'
 import { parseBody } from '../message-schema.ts';
 import type { LeaseStandby, OpenBrokerLink, TimePort } from '../ports.ts';
 import { describeError } from '../sdk-event.ts';
-import type { Meter } from '../session.ts';
+import type { ClientMeter } from '../session.ts';
 import { type ReceivedMessage, traceOf } from '../stream-message.ts';
 import { type FailureKind, handlerFailureKind } from './batches.ts';
 import type { Delivery, MemberSettings } from './delivery.ts';
-import { type HandlerPool, Pace, type Trial } from './handler-pool.ts';
+import { type HandlerPool, ThroughputMeter, type TrialSlot } from './handler-pool.ts';
 import { CONSUMER_LIMITS, type ConsumerTimes } from './limits.ts';
 import type { Attempts } from './queue-store.ts';
 
@@ -29,7 +29,7 @@ export type MemberContext = {
   readonly openLink: OpenBrokerLink;
   readonly openStandby: (() => LeaseStandby) | undefined;
   readonly pool: HandlerPool;
-  readonly meter: Meter;
+  readonly meter: ClientMeter;
   retry(): RetryPolicy;
   isClosing(): boolean;
   tell(problem: Refusal & { readonly topic?: string }): void;
@@ -37,7 +37,7 @@ export type MemberContext = {
 
 type Failure = { readonly reason: string; readonly kind: FailureKind };
 
-export type Job = {
+export type HandlerJob = {
   readonly entryId: string;
   readonly message: ReceivedMessage;
   readonly bytes: number;
@@ -52,14 +52,14 @@ export type Job = {
   outcome: 'handled' | Failure | null;
 };
 
-export type FailedJob = Job & { readonly outcome: Failure };
+export type FailedJob = HandlerJob & { readonly outcome: Failure };
 
 /** A batch whose schema or handler is under way. */
 type Run = {
   /** The schema may take jobs out, before the handler is called. */
-  jobs: readonly Job[];
+  jobs: readonly HandlerJob[];
   readonly beganMs: number;
-  readonly trial: Trial | null;
+  readonly trial: TrialSlot | null;
   cancelLimit: (() => void) | null;
   abort: AbortController | null;
 };
@@ -73,7 +73,7 @@ type Owner = {
   /** `wasSkipped`: a job has no outcome, and its entry has to be fetched again. */
   onJobsEnded(wasSkipped: boolean): void;
   /** Called for jobs that succeeded too late to be acknowledged with one of this member's fetches. */
-  onLateSuccesses(jobs: readonly Job[]): void;
+  onLateSuccesses(jobs: readonly HandlerJob[]): void;
 };
 
 const errorOf = ({ code, message }: Refusal): Error => Object.assign(new Error(message), { code });
@@ -82,15 +82,15 @@ const isSettled = (parsed: ReturnType<typeof parseBody>): parsed is Result<unkno
   !(parsed instanceof Promise);
 
 export class QueueWork {
-  readonly pace: Pace;
-  readonly ready: Job[] = [];
-  readonly handled: Job[] = [];
+  readonly pace: ThroughputMeter;
+  readonly ready: HandlerJob[] = [];
+  readonly handled: HandlerJob[] = [];
   readonly failed: FailedJob[] = [];
   readonly running = new Set<Run>();
   /** Corrected attempt counts to write to the broker, for attempts that were recorded in advance but do not count. */
   readonly uncounted: Attempts[] = [];
   /** Started jobs carried over from an earlier claim of the queue, by entry id, until their entries are read again. */
-  readonly carried = new Map<string, Job>();
+  readonly carried = new Map<string, HandlerJob>();
   readonly #place: Queue;
   readonly #context: MemberContext;
   readonly #owner: Owner;
@@ -100,10 +100,10 @@ export class QueueWork {
     this.#place = place;
     this.#context = context;
     this.#owner = owner;
-    this.pace = new Pace(context.times.paceMs);
+    this.pace = new ThroughputMeter(context.times.paceMs);
   }
 
-  currentJobs(): readonly Job[] {
+  currentJobs(): readonly HandlerJob[] {
     const running = [...this.running].flatMap((run) => run.jobs);
     const jobs = [...this.ready, ...running, ...this.handled, ...this.failed];
     return jobs.filter((job) => job.isCurrent);
@@ -178,7 +178,7 @@ export class QueueWork {
     for (const run of [...this.running]) this.#giveUp(run, null);
   }
 
-  file(job: Job, outcome: 'handled' | Failure): void {
+  file(job: HandlerJob, outcome: 'handled' | Failure): void {
     job.outcome = outcome;
     if (!job.isCurrent) return;
     if (outcome === 'handled') this.handled.push(job);
@@ -186,7 +186,7 @@ export class QueueWork {
   }
 
   /** Takes the next batch out of `ready`. A retry runs alone, so that its failure can be blamed on it. */
-  takeBatch(most: number): readonly Job[] {
+  takeBatch(most: number): readonly HandlerJob[] {
     const { ready } = this;
     if (this.#context.settings.retriesForEver) return ready.splice(0, most);
     let count = 0;
@@ -195,7 +195,7 @@ export class QueueWork {
   }
 
   /** Runs the schema and the handler on a batch. The jobs' bytes must already be counted with `pool.hold`. */
-  run(jobs: readonly Job[], generation: number, nowMs: number, trial: Trial | null): void {
+  run(jobs: readonly HandlerJob[], generation: number, nowMs: number, trial: TrialSlot | null): void {
     const { pool, settings, time } = this.#context;
     const { schema, handlerTimeoutMs: limitMs } = settings;
     const run: Run = { jobs, beganMs: nowMs, trial, cancelLimit: null, abort: null };
@@ -226,7 +226,7 @@ export class QueueWork {
     // In an ordered queue, an invalid message ends the batch. It fails only once those before it are handled.
     const invalidAt = this.#owner.isOrdered() ? parsed.findIndex(({ ok }) => !ok) : -1;
     const inTurn = invalidAt < 0 ? parsed : parsed.slice(0, Math.max(1, invalidAt));
-    const valid: Job[] = [];
+    const valid: HandlerJob[] = [];
     const values: unknown[] = [];
     for (const [at, job] of run.jobs.entries()) {
       const result = inTurn[at];
@@ -241,7 +241,7 @@ export class QueueWork {
     return values;
   }
 
-  #rejection(job: Job, { code, message }: Refusal): Failure {
+  #rejection(job: HandlerJob, { code, message }: Refusal): Failure {
     this.#context.tell({
       code,
       message: `Message ${job.message.id} of topic ${this.#place.topic}: ${message}`,
@@ -276,7 +276,7 @@ export class QueueWork {
   }
 
   #deliveryOf(
-    { message, entryId, attempt }: Job,
+    { message, entryId, attempt }: HandlerJob,
     value: unknown,
     generation: number,
     signal: AbortSignal,
@@ -343,7 +343,7 @@ export class QueueWork {
   }
 
   /** Called twice for a run that was given up: at that moment, and when its handler finally ends. */
-  #end(run: Run, outcome: Job['outcome']): void {
+  #end(run: Run, outcome: HandlerJob['outcome']): void {
     const { pool, time } = this.#context;
     const { jobs } = run;
     if (!this.running.delete(run)) {
@@ -363,7 +363,7 @@ export class QueueWork {
     this.#owner.onJobsEnded(outcome === null && jobs.length > 0);
   }
 
-  #settle(job: Job, { beganMs, trial }: Run, outcome: Job['outcome'], nowMs: number): void {
+  #settle(job: HandlerJob, { beganMs, trial }: Run, outcome: HandlerJob['outcome'], nowMs: number): void {
     const { pool, meter } = this.#context;
     pool.drop(job.bytes);
     if (outcome === null) {

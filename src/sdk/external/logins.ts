@@ -2,11 +2,11 @@
 import { KafkaClient } from '../../brokers/kafka/client/kafka-client.ts';
 import { isLoginRefusal, loadKafka } from '../../brokers/kafka/client/library.ts';
 import { settingsOf } from './kafka/settings.ts';
-import type { ExternalOptions, LoginOutcome, Place, RouteCluster } from './port.ts';
+import type { ExternalOptions, ExternalTopicPlace, LoginOutcome, RouteCluster } from './port.ts';
 import { clientOptionsOf, loadRocketmq, startClient } from './rocketmq-client.ts';
 
 async function tryKafkaLogin(
-  { cluster: { addresses } }: Place,
+  { cluster: { addresses } }: ExternalTopicPlace,
   options: ExternalOptions,
 ): Promise<LoginOutcome> {
   const library = await loadKafka();
@@ -25,7 +25,7 @@ async function tryKafkaLogin(
   return 'unknown';
 }
 
-async function tryProxyLogin(place: Place, options: ExternalOptions): Promise<LoginOutcome> {
+async function tryProxyLogin(place: ExternalTopicPlace, options: ExternalOptions): Promise<LoginOutcome> {
   const library = await loadRocketmq();
   if (!library.ok) return 'unknown';
   const started = await startClient(
@@ -46,7 +46,7 @@ async function tryProxyLogin(place: Place, options: ExternalOptions): Promise<Lo
 type LoginCheck = {
   /** Whether the login leaves no trace, so that it may be tried periodically. */
   readonly isRoutine: boolean;
-  tryLogin(place: Place, options: ExternalOptions): Promise<LoginOutcome>;
+  tryLogin(place: ExternalTopicPlace, options: ExternalOptions): Promise<LoginOutcome>;
 };
 
 export const LOGIN_CHECKS: Readonly<Record<RouteCluster['kind'], LoginCheck>> = {

@@ -34,7 +34,7 @@ export function isOpenFor({ external }: RouteAnswer, group: string, consumerGrou
   return !closed?.groups.includes(group) || closed.exceptFor.includes(consumerGroup);
 }
 
-export type Outgoing = Pick<ReceivedMessage, 'id' | 'key' | 'body' | 'properties' | 'record'> & {
+export type ExternalMessage = Pick<ReceivedMessage, 'id' | 'key' | 'body' | 'properties' | 'record'> & {
   readonly delayMs: number;
 };
 
@@ -47,7 +47,7 @@ function fieldOf(fields: CheckedMessage['encoded']['fields'], name: string): str
 export function outgoingOf(
   id: string,
   { key, delayMs, record, encoded: { fields } }: CheckedMessage,
-): Outgoing {
+): ExternalMessage {
   const body = fieldOf(fields, 'body') ?? '';
   const properties = fieldOf(fields, 'properties');
   return {
@@ -76,11 +76,15 @@ export const refusedAttempt = (refusal: Refusal, mayPass: boolean): ExternalAtte
 export type LoginOutcome = 'accepted' | 'refused' | 'unknown';
 
 /** One topic at one cluster. */
-export type Place = { readonly cluster: RouteCluster; readonly topic: string; readonly isOrdered: boolean };
+export type ExternalTopicPlace = {
+  readonly cluster: RouteCluster;
+  readonly topic: string;
+  readonly isOrdered: boolean;
+};
 
-export type Writer = {
+export type ExternalWriter = {
   /** Keeps the order of these messages' keys. No promise rejects. */
-  write(messages: readonly Outgoing[]): Promise<ExternalAttempt>[];
+  write(messages: readonly ExternalMessage[]): Promise<ExternalAttempt>[];
   close(): void;
 };
 
@@ -117,7 +121,7 @@ export type Source = {
 };
 
 /** A source may leave out the messages without one of `tags`, if its broker can filter. */
-export type SourcePlace = Place & {
+export type SourcePlace = ExternalTopicPlace & {
   readonly consumerGroup: string;
   readonly tags?: readonly string[] | undefined;
 };

@@ -14,7 +14,12 @@ import { pause } from '../limits.ts';
 import { requirePackage } from '../optional-packages.ts';
 import { describeError } from '../sdk-event.ts';
 import type { ReceivedMessage } from '../stream-message.ts';
-import { EXTERNAL_LIMITS, type ExternalOptions, type Outgoing, type Place } from './port.ts';
+import {
+  EXTERNAL_LIMITS,
+  type ExternalMessage,
+  type ExternalOptions,
+  type ExternalTopicPlace,
+} from './port.ts';
 
 export type RocketmqLibrary = typeof import('rocketmq-client-nodejs');
 type Client = Producer | SimpleConsumer;
@@ -64,7 +69,7 @@ export type Started<Of extends Client> = { readonly client: Of; stop(): Promise<
 
 /** Starts a client at the first proxy that answers, and so at the nearest. */
 export async function startClient<Of extends Client>(
-  { cluster }: Place,
+  { cluster }: ExternalTopicPlace,
   create: (address: string) => Of,
 ): Promise<Result<Started<Of>>> {
   let failure = '';
@@ -119,8 +124,8 @@ export function withOwnIds(producer: Producer): Producer {
 }
 
 export function rocketmqMessageOf(
-  { topic, isOrdered }: Place,
-  { id, key, body, properties, delayMs }: Outgoing,
+  { topic, isOrdered }: ExternalTopicPlace,
+  { id, key, body, properties, delayMs }: ExternalMessage,
 ): MessageOptions {
   const all = Object.entries(properties);
   const plain = all.filter(([name, value]) => isPlainName(name) && isPlainValue(value));

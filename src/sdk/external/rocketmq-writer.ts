@@ -5,11 +5,11 @@ import type { Result } from '../../core/primitives/refusal.ts';
 import { describeError } from '../sdk-event.ts';
 import {
   type ExternalAttempt,
+  type ExternalMessage,
   type ExternalOptions,
-  type Outgoing,
-  type Place,
+  type ExternalTopicPlace,
+  type ExternalWriter,
   refusedAttempt,
-  type Writer,
 } from './port.ts';
 import {
   clientOptionsOf,
@@ -34,19 +34,19 @@ function failureOf(cluster: string, error: unknown): ExternalAttempt {
   return { kind: 'unknown', detail: message };
 }
 
-export class RocketmqWriter implements Writer {
-  readonly #place: Place;
+export class RocketmqWriter implements ExternalWriter {
+  readonly #place: ExternalTopicPlace;
   readonly #options: ExternalOptions;
   #connection: Connection | null = null;
   #isClosed = false;
 
-  constructor(place: Place, options: ExternalOptions) {
+  constructor(place: ExternalTopicPlace, options: ExternalOptions) {
     this.#place = place;
     this.#options = options;
   }
 
   /** The client sends one message in each request, so those of one key wait for each other. */
-  write(messages: readonly Outgoing[]): Promise<ExternalAttempt>[] {
+  write(messages: readonly ExternalMessage[]): Promise<ExternalAttempt>[] {
     if (!this.#place.isOrdered) return messages.map((message) => this.#send(message));
     const lastOfKey = new Map<string | null, Promise<ExternalAttempt>>();
     const unsent = refusedAttempt(
@@ -89,7 +89,7 @@ export class RocketmqWriter implements Writer {
       void connection.started.then((started) => (started.ok ? started.value.stop() : undefined));
   }
 
-  async #send(message: Outgoing): Promise<ExternalAttempt> {
+  async #send(message: ExternalMessage): Promise<ExternalAttempt> {
     const { topic, isOrdered } = this.#place;
     if (isOrdered && message.key !== null && message.delayMs > 0) {
       const why = `Topic ${topic}: ${cannotText('rocketmq', 'delayInOrder')}`;
@@ -105,7 +105,7 @@ export class RocketmqWriter implements Writer {
     return attempt;
   }
 
-  async #sendOn(started: Result<Started<Producer>>, message: Outgoing): Promise<ExternalAttempt> {
+  async #sendOn(started: Result<Started<Producer>>, message: ExternalMessage): Promise<ExternalAttempt> {
     if (!started.ok) return refusedAttempt(started.refusal, started.refusal.code === 'brokerUnreachable');
     try {
       const { offset } = await started.value.client.send(rocketmqMessageOf(this.#place, message));

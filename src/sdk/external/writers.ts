@@ -2,20 +2,20 @@
 import type { RouteAnswer } from '../../contract/routes.ts';
 import { SDK_LIMITS } from '../limits.ts';
 import { KafkaWriter } from './kafka/writer.ts';
-import type { ExternalOptions, RouteCluster, Writer } from './port.ts';
+import type { ExternalOptions, ExternalWriter, RouteCluster } from './port.ts';
 import { RocketmqWriter } from './rocketmq-writer.ts';
 
 const WRITERS = { kafka: KafkaWriter, rocketmq: RocketmqWriter } as const;
 
 export class ExternalWriters {
   readonly #options: ExternalOptions;
-  readonly #byTopic = new Map<string, { readonly terms: string; readonly writer: Writer }>();
+  readonly #byTopic = new Map<string, { readonly terms: string; readonly writer: ExternalWriter }>();
 
   constructor(options: ExternalOptions) {
     this.#options = options;
   }
 
-  of(cluster: RouteCluster, { topic, order: isOrdered }: RouteAnswer): Writer {
+  of(cluster: RouteCluster, { topic, order: isOrdered }: RouteAnswer): ExternalWriter {
     const terms = `${cluster.name} ${cluster.addresses}`;
     const known = this.#byTopic.get(topic);
     if (known?.terms === terms) return known.writer;

@@ -3,13 +3,20 @@
  */
 
 import { LIMITS } from '../../core/primitives/limits.ts';
-import { bulk, error, integer, NULL_BULK, OK, printable, type Reply, verbatim } from '../reply.ts';
-import { type Session, subscriptionsOf } from '../users.ts';
-import { type Call, type Command, MANY, NO_PERMISSION, unknownSubcommand, wrongNumber } from './command.ts';
+import { bulk, error, integer, NULL_BULK, OK, printable, type SentinelReply, verbatim } from '../reply.ts';
+import { type SentinelSession, subscriptionsOf } from '../users.ts';
+import {
+  MANY,
+  NO_PERMISSION,
+  type SentinelCall,
+  type SentinelCommand,
+  unknownSubcommand,
+  wrongNumber,
+} from './command.ts';
 
 /** Filters of CLIENT LIST and CLIENT KILL, as names and values. A client has to match all of them. */
 type ClientFilter = {
-  readonly fits: (session: Session) => boolean;
+  readonly fits: (session: SentinelSession) => boolean;
   /** True leaves out the calling client. */
   readonly skipsRequester: boolean;
 };
@@ -25,7 +32,7 @@ const isPositive = (text: string): boolean => /^[1-9]\d{0,18}$/.test(text);
  * The filter for a client type. `master` and `replica` match nothing, because no server ever connects to this
  * listener.
  */
-function fitsType(type: string): Fits | Reply {
+function fitsType(type: string): Fits | SentinelReply {
   switch (type.toLowerCase()) {
     case 'normal':
       return (session) => subscriptionsOf(session) === 0;
@@ -41,7 +48,7 @@ function fitsType(type: string): Fits | Reply {
   }
 }
 
-function fitsOne(name: string, value: string): Fits | Reply {
+function fitsOne(name: string, value: string): Fits | SentinelReply {
   switch (name.toLowerCase()) {
     case 'id':
       if (!isPositive(value)) return error('ERR client-id should be greater than 0');
@@ -60,7 +67,7 @@ function fitsOne(name: string, value: string): Fits | Reply {
 }
 
 /** Parses the words behind CLIENT KILL. */
-function killFilter(words: readonly string[]): ClientFilter | Reply {
+function killFilter(words: readonly string[]): ClientFilter | SentinelReply {
   let skipsRequester = true;
   const all: Fits[] = [];
   for (let at = 0; at < words.length; at += 2) {
@@ -79,7 +86,7 @@ function killFilter(words: readonly string[]): ClientFilter | Reply {
 }
 
 /** Parses the words behind CLIENT LIST: none, a type, or any number of ids. */
-function listFilter([name, ...values]: readonly string[]): ClientFilter | Reply {
+function listFilter([name, ...values]: readonly string[]): ClientFilter | SentinelReply {
   const of = (fits: Fits): ClientFilter => ({ fits, skipsRequester: false });
   if (name === undefined) return of(() => true);
   const [first] = values;
@@ -103,7 +110,7 @@ export const UNFIT_NAME = error('ERR Client names cannot contain spaces, newline
 export const isFitName = (name: string): boolean =>
   name.length <= LIMITS.sentinelNameCharacters && /^[!-~]*$/.test(name);
 
-type Subcommand = (call: Call, rest: readonly string[]) => Reply;
+type Subcommand = (call: SentinelCall, rest: readonly string[]) => SentinelReply;
 
 const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   setname: ({ session }, rest) => {
@@ -156,14 +163,14 @@ const SUBCOMMANDS: Readonly<Record<string, Subcommand>> = {
   help: () => bulk(`CLIENT ${Object.keys(SUBCOMMANDS).join(', ').toUpperCase()}`),
 };
 
-const onOrOff = ([mode = '', ...more]: readonly string[]): Reply =>
+const onOrOff = ([mode = '', ...more]: readonly string[]): SentinelReply =>
   more.length === 0 && /^(on|off)$/i.test(mode) ? OK : error('ERR syntax error');
 
 /**
  * CLIENT PAUSE delays the commands of all clients except operators, who must be able to end the pause. Only
  * operators can change anything here, so the mode WRITE delays nothing.
  */
-function pause({ listener }: Call, [time, mode = 'all', ...more]: readonly string[]): Reply {
+function pause({ listener }: SentinelCall, [time, mode = 'all', ...more]: readonly string[]): SentinelReply {
   if (time === undefined || more.length > 0) return wrongNumber('client|pause');
   if (!/^(all|write)$/i.test(mode)) return error('ERR CLIENT PAUSE mode must be WRITE or ALL');
   if (!/^-?\d{1,15}$/.test(time)) return error('ERR timeout is not an integer or out of range');
@@ -179,7 +186,7 @@ function pause({ listener }: Call, [time, mode = 'all', ...more]: readonly strin
 }
 
 /** CLIENT KILL, by address or by filters. A read-only user cannot close the connections of others. */
-function kill(call: Call, rest: readonly string[]): Reply {
+function kill(call: SentinelCall, rest: readonly string[]): SentinelReply {
   const { listener, session, user } = call;
   const [address, ...more] = rest;
   if (address === undefined) return wrongNumber('client|kill');
@@ -198,7 +205,7 @@ function kill(call: Call, rest: readonly string[]): Reply {
   return found.length === 0 ? error('ERR No such client') : OK;
 }
 
-function line(session: Session, nowMs: number): string {
+function line(session: SentinelSession, nowMs: number): string {
   const seconds = (sinceMs: number): number => Math.max(0, Math.floor((nowMs - sinceMs) / 1_000));
   return [
     `id=${session.id}`,
@@ -223,7 +230,7 @@ function line(session: Session, nowMs: number): string {
   ].join(' ');
 }
 
-export const client: Command = {
+export const client: SentinelCommand = {
   name: 'client',
   words: [1, MANY],
   run: (call) => {

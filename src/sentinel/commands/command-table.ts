@@ -2,7 +2,7 @@
 
 import { array, bulks, integer } from '../reply.ts';
 import { client } from './client.ts';
-import { type Command, MANY, unknownSubcommand } from './command.ts';
+import { MANY, type SentinelCommand, unknownSubcommand } from './command.ts';
 import { echo, info, ping, quit, reset, role, select } from './general.ts';
 import { acl, auth, hello } from './login.ts';
 import {
@@ -31,14 +31,14 @@ import {
 } from './sentinel-queries.ts';
 import { patternSubscribe, patternUnsubscribe, publish, subscribe, unsubscribe } from './subscriptions.ts';
 
-const byName = (commands: readonly Command[]): ReadonlyMap<string, Command> =>
+const byName = (commands: readonly SentinelCommand[]): ReadonlyMap<string, SentinelCommand> =>
   new Map(commands.map((command) => [command.name, command]));
 
 /**
  * COMMAND and its subcommands. Clients ask for details to learn which arguments are keys. No command here takes
  * keys, so the reply is empty.
  */
-const commandInfo: Command = {
+const commandInfo: SentinelCommand = {
   name: 'command',
   words: [0, MANY],
   run: ({ words: [name = 'info'] }) => {

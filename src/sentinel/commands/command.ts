@@ -13,12 +13,12 @@ import type { BrokerGroup } from '../../core/state/state.ts';
 import type { RequestRates } from '../../net/inbound/rates.ts';
 import type { GroupDirectory } from '../group-directory.ts';
 import type { HeldReplies } from '../held-replies.ts';
-import type { SentinelListenerOptions, SentinelListenerPorts, Sightings } from '../ports.ts';
-import { error, type Reply } from '../reply.ts';
-import type { SentinelUser, Session, UserRegistry } from '../users.ts';
+import type { SentinelListenerOptions, SentinelListenerPorts, ServerSightings } from '../ports.ts';
+import { error, type SentinelReply } from '../reply.ts';
+import type { SentinelSession, SentinelUser, UserRegistry } from '../users.ts';
 
 /** What all commands share. */
-export type ListenerView = {
+export type SentinelListenerView = {
   readonly options: SentinelListenerOptions;
   readonly nodeApi: NodeApi;
   readonly clock: ClockPort;
@@ -29,10 +29,10 @@ export type ListenerView = {
   readonly tokenBarrier: TokenBarrier;
   readonly rates: RequestRates;
   readonly directory: GroupDirectory;
-  readonly sightings: Sightings;
+  readonly sightings: ServerSightings;
   readonly held: HeldReplies;
   /** Builds the replies about all groups one at a time; see `sharedJobs`. */
-  readonly share: (key: string, build: () => Promise<Reply>) => Promise<Reply>;
+  readonly share: (key: string, build: () => Promise<SentinelReply>) => Promise<SentinelReply>;
   readonly startedMs: number;
   /** Counters since the listener started, shown by INFO. */
   readonly totals: {
@@ -47,35 +47,35 @@ export type ListenerView = {
   readonly pause: { untilMs: number };
   readonly mostConnections: () => number;
   /** The sessions of all connected clients. */
-  readonly sessions: () => Iterable<Session>;
+  readonly sessions: () => Iterable<SentinelSession>;
   /** Ends another client's connection. */
-  readonly end: (session: Session) => void;
-  readonly onRefusedLogin: (session: Session, why: string) => void;
-  readonly audit: (session: Session, what: AuditedAction) => void;
+  readonly end: (session: SentinelSession) => void;
+  readonly onRefusedLogin: (session: SentinelSession, why: string) => void;
+  readonly audit: (session: SentinelSession, what: AuditedAction) => void;
 };
 
-export type Call = {
-  readonly listener: ListenerView;
-  readonly session: Session;
+export type SentinelCall = {
+  readonly listener: SentinelListenerView;
+  readonly session: SentinelSession;
   /** The calling user. Without a login only commands that need no permission may be called. */
   readonly user: SentinelUser;
   /** The words behind the name of the command and of its subcommand. */
   readonly words: readonly string[];
 };
 
-export type Command = {
+export type SentinelCommand = {
   /** In lower case; `sentinel|master` for a subcommand. */
   readonly name: string;
   /** The minimum and maximum number of arguments after the command's name. */
   readonly words: readonly [least: number, most: number];
   /** True for the few commands that a subscribed RESP2 client may call. */
   readonly whileSubscribed?: true;
-  readonly run: (call: Call) => Reply | Promise<Reply>;
+  readonly run: (call: SentinelCall) => SentinelReply | Promise<SentinelReply>;
 };
 
 export const MANY = Number.POSITIVE_INFINITY;
 
-export const wrongNumber = (command: string): Reply =>
+export const wrongNumber = (command: string): SentinelReply =>
   error(`ERR wrong number of arguments for '${command}' command`);
 
 export const NO_PERMISSION = error(
@@ -83,7 +83,7 @@ export const NO_PERMISSION = error(
 );
 
 /** The author of a change. */
-export const operatorOf = ({ user }: Pick<Call, 'user'>): string =>
+export const operatorOf = ({ user }: Pick<SentinelCall, 'user'>): string =>
   must(user.operator, 'the permission was checked');
 
 /**
@@ -93,7 +93,7 @@ export const operatorOf = ({ user }: Pick<Call, 'user'>): string =>
 export const NOT_CURRENT = error('LOADING this node cannot confirm that it is current; ask another one');
 
 /** Returns the reply, and has the connection closed once the reply is written. */
-export function sendAway({ session }: Call, reply: Reply): Reply {
+export function sendAway({ session }: SentinelCall, reply: SentinelReply): SentinelReply {
   session.isEnding = true;
   return reply;
 }
@@ -103,20 +103,20 @@ export function sendAway({ session }: Call, reply: Reply): Reply {
  * date.
  */
 export const whileCurrent =
-  (run: Command['run']): Command['run'] =>
+  (run: SentinelCommand['run']): SentinelCommand['run'] =>
   (call) =>
     call.listener.nodeApi.isCurrent() ? run(call) : sendAway(call, NOT_CURRENT);
 
-export const unknownSubcommand = (command: string, name: string): Reply =>
+export const unknownSubcommand = (command: string, name: string): SentinelReply =>
   error(`ERR unknown subcommand '${name.slice(0, 128)}'. Try ${command} HELP.`);
 
 /** A refusal of the node as an error line. Its stable code is the second word. */
-export const refusedBy = ({ code, message }: Refusal): Reply => error(`ERR ${code}: ${message}`);
+export const refusedBy = ({ code, message }: Refusal): SentinelReply => error(`ERR ${code}: ${message}`);
 
 export const NO_SUCH_MASTER = error('ERR No such master with that name');
 
 /** The group that the first word names, if this user may see it. */
-export const namedGroup = ({ listener, user, words: [name = ''] }: Call): BrokerGroup | null =>
+export const namedGroup = ({ listener, user, words: [name = ''] }: SentinelCall): BrokerGroup | null =>
   listener.directory.find(listener.nodeApi.state(), user, name);
 
 /** The Redis version that clients are told. This listener was compared with the Sentinel of that version. */

@@ -8,8 +8,15 @@ import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { finish, type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
 import type { BrokerGroup, GroupPhase } from '../../core/state/state.ts';
 import { inSlices } from '../../platform/turns.ts';
-import type { Reply } from '../reply.ts';
-import { type Call, type Command, type ListenerView, NOT_CURRENT, namedGroup, sendAway } from './command.ts';
+import type { SentinelReply } from '../reply.ts';
+import {
+  NOT_CURRENT,
+  namedGroup,
+  type SentinelCall,
+  type SentinelCommand,
+  type SentinelListenerView,
+  sendAway,
+} from './command.ts';
 
 /**
  * The longest that a reply is delayed while the old master is fenced and the new one promoted. Most failovers take
@@ -21,7 +28,7 @@ const SWITCH_HOLD_MS = 400;
  * The group as this node may show it to clients; null if the node cannot vouch for any master of it. If the node's
  * own probes prove which server is the master, that server replaces the one in its state.
  */
-function shown({ nodeApi }: ListenerView, group: BrokerGroup): BrokerGroup | null {
+function shown({ nodeApi }: SentinelListenerView, group: BrokerGroup): BrokerGroup | null {
   const standing = nodeApi.masterStanding(group.key);
   if (standing.kind === 'unproven') return null;
   if (standing.kind !== 'proven') return group;
@@ -34,7 +41,7 @@ function shown({ nodeApi }: ListenerView, group: BrokerGroup): BrokerGroup | nul
  * group in a list asks another node.
  */
 export function* mapShownGroups<Value>(
-  { listener, user }: Call,
+  { listener, user }: SentinelCall,
   convert: (group: BrokerGroup) => Value,
 ): Steps<Value[]> {
   const { directory, nodeApi } = listener;
@@ -49,7 +56,7 @@ export function* mapShownGroups<Value>(
   return values;
 }
 
-export function provesAnyMaster({ listener, user }: Pick<Call, 'listener' | 'user'>): boolean {
+export function provesAnyMaster({ listener, user }: Pick<SentinelCall, 'listener' | 'user'>): boolean {
   for (const group of listener.directory.visible(listener.nodeApi.state(), user))
     if (shown(listener, group) !== null) return true;
   return false;
@@ -63,7 +70,10 @@ const GROUPS_AT_ONCE = 50;
  * that wait for the same reply share it. `isShared` is false if the reply depends on the client's connection.
  */
 export const aboutAllGroups =
-  (steps: (call: Call) => Steps<Reply>, { isShared } = { isShared: true }): Command['run'] =>
+  (
+    steps: (call: SentinelCall) => Steps<SentinelReply>,
+    { isShared } = { isShared: true },
+  ): SentinelCommand['run'] =>
   (call) => {
     const { listener, session, user, words } = call;
     if (listener.nodeApi.state().groups.size <= GROUPS_AT_ONCE) return finish(steps(call));
@@ -77,7 +87,7 @@ export const aboutAllGroups =
  * master of none of the user's groups.
  */
 export const whileOfUse =
-  (run: Command['run']): Command['run'] =>
+  (run: SentinelCommand['run']): SentinelCommand['run'] =>
   (call) =>
     call.listener.nodeApi.isCurrent() || provesAnyMaster(call) ? run(call) : sendAway(call, NOT_CURRENT);
 
@@ -86,7 +96,10 @@ export const whileOfUse =
  * that there is no such group.
  */
 export const aboutGroup =
-  (unknown: Reply, run: (call: Call, group: BrokerGroup) => Reply): Command['run'] =>
+  (
+    unknown: SentinelReply,
+    run: (call: SentinelCall, group: BrokerGroup) => SentinelReply,
+  ): SentinelCommand['run'] =>
   (call) => {
     const named = namedGroup(call);
     if (named === null && call.listener.nodeApi.isCurrent()) return unknown;
@@ -100,15 +113,15 @@ export const aboutGroup =
  */
 const stuckPhases = new WeakSet<GroupPhase>();
 
-function isBetweenEpochs({ nodeApi }: ListenerView, key: GroupKey): boolean {
+function isBetweenEpochs({ nodeApi }: SentinelListenerView, key: GroupKey): boolean {
   const phase = nodeApi.state().groups.get(key)?.phase;
   return phase !== undefined && phase.kind !== 'active' && nodeApi.isCurrent() && !stuckPhases.has(phase);
 }
 
-export const awaitsSlaves = ({ nodeApi }: ListenerView, key: GroupKey): boolean =>
+export const awaitsSlaves = ({ nodeApi }: SentinelListenerView, key: GroupKey): boolean =>
   nodeApi.masterStanding(key).kind === 'awaitsSlaves';
 
-async function awaitSwitch(listener: ListenerView, { key, phase }: BrokerGroup): Promise<void> {
+async function awaitSwitch(listener: SentinelListenerView, { key, phase }: BrokerGroup): Promise<void> {
   const { held, nodeApi } = listener;
   await held.until(() => !isBetweenEpochs(listener, key), SWITCH_HOLD_MS);
   if (nodeApi.state().groups.get(key)?.phase === phase) stuckPhases.add(phase);
@@ -120,7 +133,10 @@ async function awaitSwitch(listener: ListenerView, { key, phase }: BrokerGroup):
  * clients pass an error on to the application, whereas a timeout makes them ask another node.
  */
 export const afterSwitch =
-  (groupOf: (call: Call) => BrokerGroup | null, run: Command['run']): Command['run'] =>
+  (
+    groupOf: (call: SentinelCall) => BrokerGroup | null,
+    run: SentinelCommand['run'],
+  ): SentinelCommand['run'] =>
   (call) => {
     const { listener } = call;
     const group = groupOf(call);

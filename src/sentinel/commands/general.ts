@@ -6,17 +6,17 @@ import type { Steps } from '../../core/primitives/steps.ts';
 import { addressOf, slavesOf } from '../group-directory.ts';
 import { nodeId } from '../ports.ts';
 import { isMasterDown, lastMaster } from '../records.ts';
-import { array, bulk, bulks, OK, type Reply, simple } from '../reply.ts';
+import { array, bulk, bulks, OK, type SentinelReply, simple } from '../reply.ts';
 import { subscriptionsOf } from '../users.ts';
-import { type Call, type Command, MANY, SERVER_VERSION } from './command.ts';
+import { MANY, SERVER_VERSION, type SentinelCall, type SentinelCommand } from './command.ts';
 import { aboutAllGroups, mapShownGroups, whileOfUse } from './discovery.ts';
 
 type Lines = readonly (readonly [string, string | number])[];
 
-const uptimeSeconds = ({ listener }: Call): number =>
+const uptimeSeconds = ({ listener }: SentinelCall): number =>
   Math.floor((listener.clock.now().monotonicMs - listener.startedMs) / 1_000);
 
-const SECTIONS: Readonly<Record<string, (call: Call) => Lines>> = {
+const SECTIONS: Readonly<Record<string, (call: SentinelCall) => Lines>> = {
   server: (call) => {
     const { listener } = call;
     const status = listener.nodeApi.status();
@@ -70,7 +70,7 @@ const SECTIONS: Readonly<Record<string, (call: Call) => Lines>> = {
   },
 };
 
-function* sentinelLines(call: Call): Steps<Lines> {
+function* sentinelLines(call: SentinelCall): Steps<Lines> {
   const { listener, user } = call;
   const masters = yield* mapShownGroups(call, (group) => {
     const master = lastMaster(group);
@@ -97,7 +97,7 @@ function sectionText(name: string, lines: Lines): string {
   return `# ${head}\r\n${lines.map(([key, value]) => `${key}:${value}\r\n`).join('')}`;
 }
 
-function* infoText(call: Call): Steps<Reply> {
+function* infoText(call: SentinelCall): Steps<SentinelReply> {
   const wanted = call.words.map((word) => word.toLowerCase());
   const all = wanted.length === 0 || wanted.some((word) => ['all', 'default', 'everything'].includes(word));
   const parts = Object.entries(SECTIONS)
@@ -108,14 +108,14 @@ function* infoText(call: Call): Steps<Reply> {
 }
 
 /** INFO has the sections and names that tools for Sentinels read. */
-export const info: Command = {
+export const info: SentinelCommand = {
   name: 'info',
   words: [0, MANY],
   run: whileOfUse(aboutAllGroups(infoText, { isShared: false })),
 };
 
 /** In a RESP2 subscription PING is answered as a message, because no other reply may come in between. */
-export const ping: Command = {
+export const ping: SentinelCommand = {
   name: 'ping',
   words: [0, 1],
   whileSubscribed: true,
@@ -126,13 +126,13 @@ export const ping: Command = {
   },
 };
 
-export const echo: Command = {
+export const echo: SentinelCommand = {
   name: 'echo',
   words: [1, 1],
   run: ({ words: [text = ''] }) => bulk(text),
 };
 
-export const quit: Command = {
+export const quit: SentinelCommand = {
   name: 'quit',
   words: [0, 0],
   whileSubscribed: true,
@@ -143,18 +143,22 @@ export const quit: Command = {
 };
 
 /** A Sentinel has no databases, but clients that were made for servers send SELECT. */
-export const select: Command = { name: 'select', words: [1, 1], run: () => OK };
+export const select: SentinelCommand = { name: 'select', words: [1, 1], run: () => OK };
 
-function* roleAndMasters(call: Call): Steps<Reply> {
+function* roleAndMasters(call: SentinelCall): Steps<SentinelReply> {
   const names = yield* mapShownGroups(call, (group) => call.listener.directory.nameOf(group));
   return array([bulk('sentinel'), bulks(names)]);
 }
 
 /** ROLE names a Sentinel and the masters that it knows. */
-export const role: Command = { name: 'role', words: [0, 0], run: whileOfUse(aboutAllGroups(roleAndMasters)) };
+export const role: SentinelCommand = {
+  name: 'role',
+  words: [0, 0],
+  run: whileOfUse(aboutAllGroups(roleAndMasters)),
+};
 
 /** RESET returns a connection to its initial state. */
-export const reset: Command = {
+export const reset: SentinelCommand = {
   name: 'reset',
   words: [0, 0],
   whileSubscribed: true,

@@ -1,9 +1,15 @@
 /** AUTH, HELLO and ACL: who a client is, and which protocol it speaks. */
 
-import { array, bulk, bulks, error, integer, OK, type Protocol, type Reply } from '../reply.ts';
+import { array, bulk, bulks, error, integer, OK, type Protocol, type SentinelReply } from '../reply.ts';
 import { DEFAULT_USER } from '../users.ts';
 import { isFitName, UNFIT_NAME } from './client.ts';
-import { type Call, type Command, MANY, SERVER_VERSION, unknownSubcommand } from './command.ts';
+import {
+  MANY,
+  SERVER_VERSION,
+  type SentinelCall,
+  type SentinelCommand,
+  unknownSubcommand,
+} from './command.ts';
 import { whileOfUse } from './discovery.ts';
 
 const WRONG_PASSWORD = error('WRONGPASS invalid username-password pair or user is disabled.');
@@ -13,7 +19,7 @@ const NO_PASSWORD = error(
 );
 
 /** Logs the client in. Returns null on success, and otherwise the error reply. */
-function logIn({ listener, session }: Call, name: string, password: string): Reply | null {
+function logIn({ listener, session }: SentinelCall, name: string, password: string): SentinelReply | null {
   const user = listener.users.authenticate(
     name,
     password,
@@ -29,7 +35,7 @@ function logIn({ listener, session }: Call, name: string, password: string): Rep
 }
 
 /** AUTH [user] password. With a single argument, the user is `default`. */
-export const auth: Command = {
+export const auth: SentinelCommand = {
   name: 'auth',
   words: [1, 2],
   run: (call) => {
@@ -61,7 +67,7 @@ type Wishes = {
   readonly name: string | null;
 };
 
-function wishesOf(words: readonly string[]): Wishes | Reply {
+function wishesOf(words: readonly string[]): Wishes | SentinelReply {
   let wishes: Wishes = { user: null, name: null };
   for (let at = 0; at < words.length; ) {
     const option = words[at] ?? '';
@@ -80,7 +86,7 @@ function wishesOf(words: readonly string[]): Wishes | Reply {
 }
 
 /** HELLO may set the protocol, the user and the client's name at once. Nothing changes unless all of it is valid. */
-export const hello: Command = {
+export const hello: SentinelCommand = {
   name: 'hello',
   words: [0, MANY],
   run: (call) => {
@@ -107,7 +113,7 @@ export const hello: Command = {
   },
 };
 
-const greeting = ({ session }: Call, protocol: Protocol): Reply => ({
+const greeting = ({ session }: SentinelCall, protocol: Protocol): SentinelReply => ({
   kind: 'map',
   pairs: [
     [bulk('server'), bulk('redis')],
@@ -124,7 +130,7 @@ const USERS_ARE_CONFIGURED = error(
 );
 
 /** Operators see all users, and other users see themselves. No hash of a password is shown. */
-export const acl: Command = {
+export const acl: SentinelCommand = {
   name: 'acl',
   words: [1, MANY],
   run: ({ listener, user, words: [name = ''] }) => {

@@ -9,15 +9,15 @@ import { GROUP_DEFAULTS, LIMITS } from '../../core/primitives/limits.ts';
 import { notGivenBack } from '../../core/state/groups/releases.ts';
 import { BUSY_TIMEOUT_LEVEL, changeOf } from '../../core/state/groups/settings.ts';
 import type { BrokerGroup } from '../../core/state/state.ts';
-import { array, bulks, error, integer, OK, type Reply, record } from '../reply.ts';
+import { array, bulks, error, integer, OK, record, type SentinelReply } from '../reply.ts';
 import {
-  type Call,
-  type Command,
   MANY,
   NO_SUCH_MASTER,
   namedGroup,
   operatorOf,
   refusedBy,
+  type SentinelCall,
+  type SentinelCommand,
   whileCurrent,
   wrongNumber,
 } from './command.ts';
@@ -53,7 +53,7 @@ function integerIn(text: string): number | null {
  * Validates MONITOR's arguments in the same order as a Sentinel; null if they are valid. The one difference
  * is that port 0 is refused.
  */
-function wrongWords([, ip = '', portText = '', quorumText = '']: readonly string[]): Reply | null {
+function wrongWords([, ip = '', portText = '', quorumText = '']: readonly string[]): SentinelReply | null {
   const quorum = integerIn(quorumText);
   if (quorum === null) return error('ERR Invalid quorum');
   const port = integerIn(portText);
@@ -66,7 +66,7 @@ function wrongWords([, ip = '', portText = '', quorumText = '']: readonly string
 type Named = Pick<AdoptionTerms, 'cluster' | 'name'>;
 
 /** Parses a master name, which is a group's own name or `cluster/name`; null for an invalid name. */
-function nameIn({ listener: { options } }: Call, text: string): Named | null {
+function nameIn({ listener: { options } }: SentinelCall, text: string): Named | null {
   const slash = text.indexOf('/');
   const cluster = slash < 0 ? options.defaultCluster : clusterName(text.slice(0, slash));
   const name: GroupName = groupName(text.slice(slash + 1));
@@ -95,7 +95,7 @@ const termsOf = (named: Named, sites: ReadonlySet<string>): AdoptionTerms => ({
 const sayRanges = (): string =>
   'Add a range to addressRanges in the configuration of the nodes, or declare the group with `pollux group add`.';
 
-async function declare(call: Call, named: Named, master: string, by: string): Promise<Reply> {
+async function declare(call: SentinelCall, named: Named, master: string, by: string): Promise<SentinelReply> {
   const { listener } = call;
   const slaves = await listener.sentinels.slavesOf(master);
   if (!slaves.ok) return refusedBy(slaves.refusal);
@@ -123,7 +123,12 @@ const hasServer = (group: BrokerGroup, address: string): boolean =>
  * Setup scripts send MONITOR to every Sentinel, in turn or at once. Here the first call declares the group for all
  * nodes, and the repeated calls have to answer OK too.
  */
-async function declareOnce(call: Call, named: Named, master: string, by: string): Promise<Reply> {
+async function declareOnce(
+  call: SentinelCall,
+  named: Named,
+  master: string,
+  by: string,
+): Promise<SentinelReply> {
   const { nodeApi, held } = call.listener;
   const key = groupKey(named.cluster, named.name);
   const declared = (): BrokerGroup | undefined => nodeApi.state().groups.get(key);
@@ -149,7 +154,7 @@ async function declareOnce(call: Call, named: Named, master: string, by: string)
  * same preflight as any other, which takes a moment. Errors have the order and the words of a Sentinel. The quorum is
  * always a majority of the nodes.
  */
-export const monitor: Command = {
+export const monitor: SentinelCommand = {
   name: 'sentinel|monitor',
   words: [4, 4],
   run: whileCurrent((call) => {
@@ -186,7 +191,7 @@ const DECIDED: ReadonlySet<string> = new Set(['quorum', 'failover-timeout', 'par
 
 type Wish = { readonly downAfterMs: number | null };
 
-function wishOf(options: readonly string[]): Wish | Reply {
+function wishOf(options: readonly string[]): Wish | SentinelReply {
   let downAfterMs: number | null = null;
   for (let at = 0; at < options.length; at += 2) {
     const name = (options[at] ?? '').toLowerCase();
@@ -209,7 +214,7 @@ function wishOf(options: readonly string[]): Wish | Reply {
  * SENTINEL SET commits `down-after-milliseconds` as the group's busy timeout (`patienceMs`). Until an upgrade has
  * enabled busy timeouts, it sets `detectionMs` instead. Nothing is changed unless all options are valid.
  */
-export const set: Command = {
+export const set: SentinelCommand = {
   name: 'sentinel|set',
   words: [3, MANY],
   run: whileCurrent(async (call) => {
@@ -236,7 +241,7 @@ export const set: Command = {
 };
 
 /** True if the group existed earlier. Its history entries remain after its removal. */
-function wasRemoved(call: Call): boolean {
+function wasRemoved(call: SentinelCall): boolean {
   const named = nameIn(call, call.words[0] ?? '');
   if (named === null) return false;
   const key = groupKey(named.cluster, named.name);
@@ -248,7 +253,7 @@ function wasRemoved(call: Call): boolean {
  * SENTINEL REMOVE releases the group. Its servers keep running unmanaged. Like MONITOR, it may be sent to
  * every node.
  */
-export const remove: Command = {
+export const remove: SentinelCommand = {
   name: 'sentinel|remove',
   words: [1, 1],
   run: whileCurrent(async (call) => {
@@ -275,7 +280,7 @@ export const remove: Command = {
 const IN_PROGRESS = error('INPROG Failover already in progress');
 
 /** SENTINEL FAILOVER starts a planned move that loses nothing. As on a Sentinel, the reply comes when it has begun. */
-export const failover: Command = {
+export const failover: SentinelCommand = {
   name: 'sentinel|failover',
   words: [1, 2],
   run: whileCurrent(async (call) => {
@@ -310,7 +315,7 @@ export const failover: Command = {
  * SENTINEL RESET makes a Sentinel forget what it found out itself. Here everything is declared and stays, and the
  * reply only counts the matching masters.
  */
-export const resetMasters: Command = {
+export const resetMasters: SentinelCommand = {
   name: 'sentinel|reset',
   words: [1, 1],
   run: whileCurrent(({ listener, user, words: [pattern = ''] }) => {
@@ -333,7 +338,7 @@ const SETTINGS = [
 ] as const;
 
 /** Accepts only the values that are already in force, such as `resolve-hostnames yes` in a setup script. */
-function setConfiguration(words: readonly string[]): Reply {
+function setConfiguration(words: readonly string[]): SentinelReply {
   if (words.length === 0 || words.length % 2 === 1) return wrongNumber('sentinel|config');
   for (let at = 0; at < words.length; at += 2) {
     const [name = '', value = ''] = words.slice(at, at + 2);
@@ -347,7 +352,7 @@ function setConfiguration(words: readonly string[]): Reply {
   return OK;
 }
 
-export const configuration: Command = {
+export const configuration: SentinelCommand = {
   name: 'sentinel|config',
   words: [1, MANY],
   run: ({ words: [what = '', ...patterns] }) => {
@@ -364,28 +369,32 @@ export const configuration: Command = {
  * Subcommands about a Sentinel's own workings, which a node does not have: scripts, a state file and simulated
  * crashes. Each replies like a Sentinel that has nothing to report.
  */
-export const pendingScripts: Command = {
+export const pendingScripts: SentinelCommand = {
   name: 'sentinel|pending-scripts',
   words: [0, 0],
   run: () => array([]),
 };
 
 /** Committed state is always on disk. */
-export const flushConfiguration: Command = { name: 'sentinel|flushconfig', words: [0, 0], run: () => OK };
+export const flushConfiguration: SentinelCommand = {
+  name: 'sentinel|flushconfig',
+  words: [0, 0],
+  run: () => OK,
+};
 
-export const simulateFailure: Command = {
+export const simulateFailure: SentinelCommand = {
   name: 'sentinel|simulate-failure',
   words: [0, MANY],
   run: () => error('ERR not here: a node is stopped or killed like any process'),
 };
 
-export const debug: Command = {
+export const debug: SentinelCommand = {
   name: 'sentinel|debug',
   words: [0, MANY],
   run: () => error('ERR timings are settings of the node and of each group; `pollux group show` has them'),
 };
 
-export const help: Command = {
+export const help: SentinelCommand = {
   name: 'sentinel|help',
   words: [0, 0],
   run: () =>

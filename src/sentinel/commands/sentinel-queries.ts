@@ -14,12 +14,19 @@ import {
   integer,
   NULL_ARRAY,
   NULL_BULK,
-  type Reply,
   record,
+  type SentinelReply,
   simple,
 } from '../reply.ts';
 import { encodedArray, encodeItem } from '../reply-codec.ts';
-import { type Call, type Command, MANY, NO_SUCH_MASTER, namedGroup, refusedBy } from './command.ts';
+import {
+  MANY,
+  NO_SUCH_MASTER,
+  namedGroup,
+  refusedBy,
+  type SentinelCall,
+  type SentinelCommand,
+} from './command.ts';
 import {
   aboutAllGroups,
   aboutGroup,
@@ -29,7 +36,7 @@ import {
   whileOfUse,
 } from './discovery.ts';
 
-const recordOf = ({ listener, user }: Call, group: BrokerGroup): Reply =>
+const recordOf = ({ listener, user }: SentinelCall, group: BrokerGroup): SentinelReply =>
   record(
     masterRecord({
       name: listener.directory.nameOf(group),
@@ -42,7 +49,7 @@ const recordOf = ({ listener, user }: Call, group: BrokerGroup): Reply =>
     }),
   );
 
-export const master: Command = {
+export const master: SentinelCommand = {
   name: 'sentinel|master',
   words: [1, 1],
   run: afterSwitch(namedGroup, aboutGroup(NO_SUCH_MASTER, recordOf)),
@@ -52,19 +59,19 @@ export const master: Command = {
  * The user's only group; null if there are none or several. SENTINEL MASTERS waits for a failover only with a
  * single group, because otherwise the clients of all other groups would wait too.
  */
-function onlyGroup({ listener, user }: Call): BrokerGroup | null {
+function onlyGroup({ listener, user }: SentinelCall): BrokerGroup | null {
   const [only = null, another] = listener.directory.visible(listener.nodeApi.state(), user);
   return another === undefined ? only : null;
 }
 
-function* masterRecords(call: Call): Steps<Reply> {
+function* masterRecords(call: SentinelCall): Steps<SentinelReply> {
   const { protocol } = call.session;
   return yield* encodedArray(
     yield* mapShownGroups(call, (group) => encodeItem(recordOf(call, group), protocol)),
   );
 }
 
-export const masters: Command = {
+export const masters: SentinelCommand = {
   name: 'sentinel|masters',
   words: [0, 0],
   run: afterSwitch(onlyGroup, whileOfUse(aboutAllGroups(masterRecords))),
@@ -74,9 +81,9 @@ export const masters: Command = {
  * The cached replies to GET-MASTER-ADDR-BY-NAME. The state replaces a group's object when it changes, so an entry
  * is never outdated.
  */
-const answers = new WeakMap<BrokerGroup, Reply>();
+const answers = new WeakMap<BrokerGroup, SentinelReply>();
 
-function answerOf(group: BrokerGroup): Reply {
+function answerOf(group: BrokerGroup): SentinelReply {
   const known = answers.get(group);
   if (known !== undefined) return known;
   const { host, port } = addressOf(lastMaster(group));
@@ -89,7 +96,7 @@ function answerOf(group: BrokerGroup): Reply {
  * SENTINEL GET-MASTER-ADDR-BY-NAME. While a failover is stalled it returns the last master's address, because some
  * clients cannot start without one. That server is fenced by then and accepts no writes.
  */
-export const getMasterAddress: Command = {
+export const getMasterAddress: SentinelCommand = {
   name: 'sentinel|get-master-addr-by-name',
   words: [1, 1],
   run: afterSwitch(
@@ -98,7 +105,7 @@ export const getMasterAddress: Command = {
   ),
 };
 
-export const replicas: Command = {
+export const replicas: SentinelCommand = {
   name: 'sentinel|replicas',
   words: [1, 1],
   run: aboutGroup(NO_SUCH_MASTER, ({ listener, user }, group) => {
@@ -110,7 +117,7 @@ export const replicas: Command = {
 };
 
 /** SENTINEL SENTINELS lists the listeners of the other nodes. */
-export const sentinels: Command = {
+export const sentinels: SentinelCommand = {
   name: 'sentinel|sentinels',
   words: [1, 1],
   run: aboutGroup(NO_SUCH_MASTER, (call) => {
@@ -125,7 +132,7 @@ export const sentinels: Command = {
  * SENTINEL CKQUORUM tells whether the group could be promoted now without loss. The leader answers from the probe
  * results of all nodes, by the same rule that a real failover uses.
  */
-export const checkQuorum: Command = {
+export const checkQuorum: SentinelCommand = {
   name: 'sentinel|ckquorum',
   words: [1, 1],
   run: whileOfUse(async (call) => {
@@ -150,9 +157,13 @@ export const checkQuorum: Command = {
   }),
 };
 
-function* masterDownAt({ listener, user, words: [host, port, requestEpoch = ''] }: Call): Steps<Reply> {
+function* masterDownAt({
+  listener,
+  user,
+  words: [host, port, requestEpoch = ''],
+}: SentinelCall): Steps<SentinelReply> {
   if (!/^-?\d{1,18}$/.test(requestEpoch)) return error('ERR value is not an integer or out of range');
-  const answer = (isDown: boolean): Reply => array([integer(isDown ? 1 : 0), bulk('*'), integer(0)]);
+  const answer = (isDown: boolean): SentinelReply => array([integer(isDown ? 1 : 0), bulk('*'), integer(0)]);
   for (const group of yield* listener.directory.list(listener.nodeApi.state(), user)) {
     yield VALUE_WORK_BYTES;
     const master = lastMaster(group);
@@ -164,13 +175,13 @@ function* masterDownAt({ listener, user, words: [host, port, requestEpoch = ''] 
 }
 
 /** SENTINEL IS-MASTER-DOWN-BY-ADDR says whether this node considers the master down. It never grants a vote. */
-export const isMasterDownByAddress: Command = {
+export const isMasterDownByAddress: SentinelCommand = {
   name: 'sentinel|is-master-down-by-addr',
   words: [4, 4],
   run: whileOfUse(aboutAllGroups(masterDownAt)),
 };
 
-function* cachedInfos({ listener, user, words, session: { protocol } }: Call): Steps<Reply> {
+function* cachedInfos({ listener, user, words, session: { protocol } }: SentinelCall): Steps<SentinelReply> {
   const wanted = new Set(words);
   const noInfo = encodeItem(array([array([integer(0), NULL_BULK])]), protocol);
   const items: Buffer[] = [];
@@ -183,13 +194,13 @@ function* cachedInfos({ listener, user, words, session: { protocol } }: Call): S
 }
 
 /** SENTINEL INFO-CACHE lists each master without its INFO text, because a node keeps only the parsed fields. */
-export const infoCache: Command = {
+export const infoCache: SentinelCommand = {
   name: 'sentinel|info-cache',
   words: [0, MANY],
   run: whileOfUse(aboutAllGroups(cachedInfos)),
 };
 
-export const myId: Command = {
+export const myId: SentinelCommand = {
   name: 'sentinel|myid',
   words: [0, 0],
   run: ({ listener }) => bulk(nodeId(listener.nodeApi.state().tierId ?? '', listener.options.self)),

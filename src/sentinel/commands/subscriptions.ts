@@ -4,18 +4,18 @@
  */
 
 import { LIMITS } from '../../core/primitives/limits.ts';
-import { bulk, error, integer, NULL_BULK, type Reply } from '../reply.ts';
-import { type Session, subscriptionsOf } from '../users.ts';
-import { type Command, MANY } from './command.ts';
+import { bulk, error, integer, NULL_BULK, type SentinelReply } from '../reply.ts';
+import { type SentinelSession, subscriptionsOf } from '../users.ts';
+import { MANY, type SentinelCommand } from './command.ts';
 
 type Kind = 'channels' | 'patterns';
 
-const confirmed = (word: string, name: string | null, session: Session): Reply => ({
+const confirmed = (word: string, name: string | null, session: SentinelSession): SentinelReply => ({
   kind: 'push',
   items: [bulk(word), name === null ? NULL_BULK : bulk(name), integer(subscriptionsOf(session))],
 });
 
-const subscribing = (name: string, kind: Kind): Command => ({
+const subscribing = (name: string, kind: Kind): SentinelCommand => ({
   name,
   words: [1, MANY],
   whileSubscribed: true,
@@ -39,7 +39,7 @@ const subscribing = (name: string, kind: Kind): Command => ({
   },
 });
 
-const unsubscribing = (name: string, kind: Kind): Command => ({
+const unsubscribing = (name: string, kind: Kind): SentinelCommand => ({
   name,
   words: [0, MANY],
   whileSubscribed: true,
@@ -64,7 +64,7 @@ export const patternUnsubscribe = unsubscribing('punsubscribe', 'patterns');
  */
 const HELLO_CHANNEL = '__sentinel__:hello';
 
-export const publish: Command = {
+export const publish: SentinelCommand = {
   name: 'publish',
   words: [2, 2],
   run: ({ words: [channel] }) =>

@@ -8,7 +8,7 @@ import type { GroupKey, ReplicaId } from '../../core/primitives/identifiers.ts';
 import { isAnnounced } from '../../core/state/groups/server-notes.ts';
 import type { BrokerGroup } from '../../core/state/state.ts';
 import type { GroupDirectory } from '../group-directory.ts';
-import type { Sightings } from '../ports.ts';
+import type { ServerSightings } from '../ports.ts';
 import { lastMaster } from '../records.ts';
 import type { Publication } from './group-events.ts';
 import { eventsOf, isOver, masterText, slaveText } from './group-events.ts';
@@ -23,7 +23,7 @@ const HELD_LOOK_INTERVAL_MS = 5;
 export type GroupWatchPorts = {
   readonly nodeApi: NodeApi;
   readonly directory: GroupDirectory;
-  readonly sightings: Sightings;
+  readonly sightings: ServerSightings;
   readonly quorum: () => number;
   readonly hasSubscribers: () => boolean;
   readonly publish: (publications: readonly Publication[]) => void;

@@ -11,7 +11,7 @@ import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { findReplica } from '../../core/state/queries.ts';
 import type { BrokerGroup, Replica } from '../../core/state/state.ts';
 import { lastMaster } from '../records.ts';
-import type { Session } from '../users.ts';
+import type { SentinelSession } from '../users.ts';
 import { masterBeforeRestore, type Publication, SWITCH_CHANNEL, switchText } from './group-events.ts';
 
 /**
@@ -32,7 +32,7 @@ export const DELAYED_PER_GROUP = 4;
  */
 export const RESUBSCRIBED_AFTER_MS = 62_000;
 
-export const isDetector = ({ channels, patterns, hasQueried }: Session): boolean =>
+export const isDetector = ({ channels, patterns, hasQueried }: SentinelSession): boolean =>
   !hasQueried && patterns.size === 0 && channels.size === 1 && channels.has(SWITCH_CHANNEL);
 
 type Ports = {

@@ -3,7 +3,7 @@
  * each phase.
  */
 
-import type { Procedure, Round } from '../../brokers/port.ts';
+import type { ChangeRound, Procedure } from '../../brokers/port.ts';
 import type { MaintenanceTiming } from '../../brokers/streams/limits.ts';
 import type { TimerPort } from '../../core/node/ports.ts';
 import { must } from '../../core/primitives/assert.ts';
@@ -11,7 +11,7 @@ import { messageOf } from '../../core/primitives/error-message.ts';
 import type { Result } from '../../core/primitives/refusal.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
 import type { Command } from '../../core/state/command.ts';
-import type { ChangeProcedure, ChangeView } from '../../core/state/topic-view.ts';
+import type { ChangeProcedure, QueueChangeView } from '../../core/state/topic-view.ts';
 import { changeOfRocketmqTopic, changeOfTopic } from '../../core/state/topic-view.ts';
 import { GOVERNANCE_LIMITS } from '../../core/topics/limits.ts';
 import type { FindingOf } from '../../core/topics/samples.ts';
@@ -34,7 +34,7 @@ type Ports = {
 const MOST_DOUBLINGS = 4;
 
 export type WaitingChange = {
-  readonly change: ChangeView;
+  readonly change: QueueChangeView;
   readonly waitsFor: readonly string[];
   /** For how long this worker has driven the present phase. */
   readonly phaseMs: number;
@@ -64,7 +64,7 @@ type Run = {
   waitsFor: readonly string[];
 };
 
-const fingerprintOf = ({ sinceIndex, isAborted, isUnsafe }: ChangeView): string =>
+const fingerprintOf = ({ sinceIndex, isAborted, isUnsafe }: QueueChangeView): string =>
   `${sinceIndex} ${isAborted} ${isUnsafe}`;
 
 export class QueueChangeDriver implements Feature {
@@ -126,7 +126,7 @@ export class QueueChangeDriver implements Feature {
     });
   }
 
-  #changes(): ReadonlyMap<string, ChangeView> {
+  #changes(): ReadonlyMap<string, QueueChangeView> {
     const { mirror, procedures } = this.#ports;
     if (this.#isClosed || mirror.status().role !== 'leader') return new Map();
     const state = mirror.state();
@@ -139,7 +139,7 @@ export class QueueChangeDriver implements Feature {
     );
   }
 
-  #runOf({ key, sinceIndex }: ChangeView): Run {
+  #runOf({ key, sinceIndex }: QueueChangeView): Run {
     const run = this.#runs.get(key) ?? {
       firstSinceIndex: sinceIndex,
       refusals: 0,
@@ -153,7 +153,7 @@ export class QueueChangeDriver implements Feature {
     return run;
   }
 
-  #start(change: ChangeView, run: Run): void {
+  #start(change: QueueChangeView, run: Run): void {
     const { key, procedure } = change;
     this.#roundsUnderWay[procedure] += 1;
     const failed = (error: unknown): void => {
@@ -201,7 +201,7 @@ export class QueueChangeDriver implements Feature {
     }
   }
 
-  #round(change: ChangeView, run: Run): Promise<Result<Round>> {
+  #round(change: QueueChangeView, run: Run): Promise<Result<ChangeRound>> {
     const { sinceIndex } = change;
     const procedure = must(this.#ports.procedures[change.procedure], 'only such changes are driven');
     if (run.phase?.sinceIndex !== sinceIndex)

@@ -1,14 +1,14 @@
 /** The phases of a move to or from an external cluster, on any two kinds of broker. README.md says why keys stay in order. */
 import { isDeepStrictEqual } from 'node:util';
 import type { BrokerOf } from '../../brokers/kinds.ts';
-import type { Procedure, Round } from '../../brokers/port.ts';
+import type { ChangeRound, Procedure } from '../../brokers/port.ts';
 import { EXTERNAL_LIMITS } from '../../brokers/port.ts';
 import { clusterName, topicName } from '../../core/primitives/identifiers.ts';
 import type { Result } from '../../core/primitives/refusal.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
 import type { QueueChange } from '../../core/state/state.ts';
-import type { NextPhase } from '../../core/state/tier/topic-changes.ts';
-import type { ChangeView } from '../../core/state/topic-view.ts';
+import type { NextTopicChangePhase } from '../../core/state/tier/topic-changes.ts';
+import type { QueueChangeView } from '../../core/state/topic-view.ts';
 import type { DelayLevelEnds, EndOffsets, Side } from '../../core/topics/sides.ts';
 import type { FeaturePorts } from '../feature.ts';
 import type { ProvisionTask } from '../node-side/provisioning.ts';
@@ -17,7 +17,7 @@ import { provisionSides } from '../provisioning.ts';
 type Ports = Pick<FeaturePorts, 'node' | 'brokers' | 'withBrokers'>;
 
 type Progress = {
-  readonly next?: NextPhase;
+  readonly next?: NextTopicChangePhase;
   /** The consumer groups that have finished the old side. */
   readonly passed?: readonly string[];
   readonly waitsFor?: readonly string[];
@@ -74,7 +74,7 @@ class MovePhase {
     this.#ports = ports;
   }
 
-  async round({ key, sinceIndex }: ChangeView, phaseAgeMs: number): Promise<Result<Round>> {
+  async round({ key, sinceIndex }: QueueChangeView, phaseAgeMs: number): Promise<Result<ChangeRound>> {
     const { node, brokers, withBrokers } = this.#ports;
     const task = await node.provisionTask(key, []);
     if (!task.ok) return task;

@@ -3,7 +3,7 @@ import { type AlertFinding, alertId } from '../../core/alerts/board.ts';
 import { commandLine, DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
 import { parseGroupKey } from '../../core/primitives/identifiers.ts';
 import { firstNames } from '../../core/primitives/lists.ts';
-import type { ChangeView } from '../../core/state/topic-view.ts';
+import type { QueueChangeView } from '../../core/state/topic-view.ts';
 import { GOVERNANCE_LIMITS } from '../../core/topics/limits.ts';
 import type { Feature, FeaturePorts } from '../feature.ts';
 import type { WatchedSet } from '../ports.ts';
@@ -19,7 +19,7 @@ const OBSTACLES_NAMED = 3;
 type Node = Pick<FeaturePorts['node'], 'raisedIds' | 'setAlerts' | 'watchedSets'>;
 
 /** The key of a RocketMQ topic has no cluster, so the cluster is taken from the topic's broker set. */
-function namesOf({ key, from }: ChangeView, sets: readonly WatchedSet[]) {
+function namesOf({ key, from }: QueueChangeView, sets: readonly WatchedSet[]) {
   const group = from[0]?.group;
   const slash = key.indexOf('/');
   if (slash < 0)

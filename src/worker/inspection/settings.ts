@@ -1,5 +1,5 @@
 /** The node's settings for probe messages. */
-export type ProbeSettings = {
+export type ProbeMessageSettings = {
   /** Null if probes are switched off. */
   readonly everyMs: number | null;
   readonly slowMs: number;

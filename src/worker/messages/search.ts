@@ -15,7 +15,7 @@ import {
 import { accepted, type Refusal, type Result, refused } from '../../core/primitives/refusal.ts';
 import { seesContents } from '../../core/state/applications/grants.ts';
 import type { TopicPlace } from '../../core/state/topic-view.ts';
-import { type Step, stepsOf, wantedOf } from '../../core/topics/messages/steps.ts';
+import { type SearchStep, stepsOf, wantedOf } from '../../core/topics/messages/steps.ts';
 import type { SearchedPlace, SearchPage, SearchQuery } from '../../core/topics/messages/views.ts';
 import type { FeaturePorts } from '../feature.ts';
 
@@ -45,7 +45,7 @@ function cursorOf(text: string | undefined, nowMs: number): Result<Cursor> {
   }
 }
 
-const weightOf = ({ kind, fromWallMs, untilWallMs }: Step): number =>
+const weightOf = ({ kind, fromWallMs, untilWallMs }: SearchStep): number =>
   kind === 'aside' ? 1 : untilWallMs - fromWallMs + 1;
 
 const hasRange = ({ fromWallMs, untilWallMs }: SearchQuery): boolean =>
@@ -125,7 +125,7 @@ class Search {
   /** Continues the search step at one place, and returns the step's progress there, from 0 to 1. */
   async #look(
     { showsContents: mayRead, completeSinceWallMs, ...place }: SearchedPlace,
-    step: Step,
+    step: SearchStep,
     cursor: Cursor,
   ): Promise<number> {
     const { text, inBodies, limit } = this.#query;

@@ -11,7 +11,7 @@ import { SEARCH_LIMITS } from '../../core/primitives/message-life.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { TAG_PROPERTY } from '../../core/primitives/tags.ts';
 import { GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
-import type { SendOrder, Sent, TailPage, TailQuery } from '../../core/topics/messages/views.ts';
+import type { SendOrder, Sent, TailPage, TopicTailQuery } from '../../core/topics/messages/views.ts';
 import type { FeaturePorts } from '../feature.ts';
 
 export function senderOf({
@@ -55,7 +55,7 @@ export function senderOf({
 export async function tail(
   { node }: FeaturePorts,
   brokerOf: BrokerOf,
-  { topic, places: permitted, last, after }: TailQuery,
+  { topic, places: permitted, last, after }: TopicTailQuery,
 ): Promise<Result<TailPage>> {
   const places = await node.reachablePlaces(topic, permitted, GOVERNANCE_LEVEL);
   if (!places.ok) return places;

@@ -6,7 +6,7 @@ import type { MoveProbeResult } from '../../core/leader/move-probes.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { targetKey } from '../../core/topics/inspection/probes.ts';
 import type { FeaturePorts } from '../feature.ts';
-import type { MoveTarget } from '../ports.ts';
+import type { MoveProbeTarget } from '../ports.ts';
 import { GapMeter } from './gap-meter.ts';
 
 type Ports = Pick<FeaturePorts, 'node' | 'brokers' | 'withBrokers' | 'onBug'>;
@@ -23,7 +23,7 @@ export class MoveProbes {
   }
 
   /** Probes exactly these targets from now on, and returns the results so far. Calls must not overlap. */
-  async probe(drillId: string, targets: readonly MoveTarget[]): Promise<MoveProbeResult[]> {
+  async probe(drillId: string, targets: readonly MoveProbeTarget[]): Promise<MoveProbeResult[]> {
     const rows = this.#allowed?.drillId === drillId ? targets.map(({ row }) => row) : [];
     this.#stopAllBut(new Set(rows));
     const allowed = await this.#allowedHolders(drillId);
@@ -63,7 +63,7 @@ export class MoveProbes {
     return this.#allowed.holders;
   }
 
-  #meterOf({ row, holder, epoch, everyMs }: MoveTarget): GapMeter {
+  #meterOf({ row, holder, epoch, everyMs }: MoveProbeTarget): GapMeter {
     const { brokers, withBrokers } = this.#ports;
     const connect: ProbeConnector = (work) =>
       withBrokers((brokerOf) =>

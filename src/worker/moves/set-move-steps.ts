@@ -7,7 +7,7 @@ import pLimit from 'p-limit';
 import { runMoveStep } from '../../brokers/rocketmq/move-steps.ts';
 import { connectorOf } from '../../brokers/rocketmq/requests.ts';
 import { resumeChecks, suspendChecks } from '../../brokers/rocketmq/transaction-checks.ts';
-import type { BrokerAnswer, MoveAsk } from '../../core/leader/rocketmq-port.ts';
+import type { MoveAsk, RocketmqProbeAnswer } from '../../core/leader/rocketmq-port.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { GOVERNANCE_LIMITS } from '../../core/topics/limits.ts';
 import type { Feature, FeaturePorts } from '../feature.ts';
@@ -45,7 +45,7 @@ export class SetMoveSteps implements Feature {
     this.#ports = ports;
   }
 
-  async run(cluster: string | null, address: string, ask: MoveAsk): Promise<BrokerAnswer> {
+  async run(cluster: string | null, address: string, ask: MoveAsk): Promise<RocketmqProbeAnswer> {
     const step = runMoveStep(connectorOf(this.#ports.brokers, cluster), address, ask);
     if (ask.kind === 'awaitCopy') await isDoneWithin(this.#suspend(ask.masterAddress), CHANGE_WITHIN_MS);
     const answer = await step;

@@ -11,7 +11,7 @@ import { isNamed } from '../../core/alerts/board.ts';
 import type { AlertName } from '../../core/alerts/catalogue.ts';
 import { idcLossesIn } from '../../core/alerts/idc-losses.ts';
 import { REMINDERS, remindersOf } from '../../core/applications/reminders.ts';
-import type { BrokerAnswer, MoveAsk } from '../../core/leader/rocketmq-port.ts';
+import type { MoveAsk, RocketmqProbeAnswer } from '../../core/leader/rocketmq-port.ts';
 import { SAMPLED_ALERTS } from '../../core/leader/session-requests.ts';
 import type { NodeFinding } from '../../core/node/node-health.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
@@ -23,7 +23,7 @@ import type { Application } from '../../core/state/applications/application.ts';
 import { isManagedRedis } from '../../core/state/queries.ts';
 import { setsMeantBy } from '../../core/state/rocketmq/broker-set-queries.ts';
 import { CONSUMERS_LEVEL, GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
-import type { ChangeView } from '../../core/state/topic-view.ts';
+import type { QueueChangeView } from '../../core/state/topic-view.ts';
 import type { BacklogPage, BacklogQuery } from '../../core/topics/backlogs.ts';
 import { setTraitsOf } from '../../core/topics/broker-settings.ts';
 import type { ClientQuery, SampledClients } from '../../core/topics/clients.ts';
@@ -224,7 +224,7 @@ export class Governance implements GovernancePort {
   queueChangeObstacles({
     key,
     sinceIndex,
-  }: Pick<ChangeView, 'key' | 'sinceIndex'>): Promise<Result<readonly string[]>> {
+  }: Pick<QueueChangeView, 'key' | 'sinceIndex'>): Promise<Result<readonly string[]>> {
     const { leader } = this.#ports.nodeApi.status();
     const leaders = this.#nodesFor(null).filter((node) => node === leader);
     return this.#forReader((worker) => worker.queueChangeObstacles({ key, sinceIndex }, leaders));
@@ -240,7 +240,7 @@ export class Governance implements GovernancePort {
     return this.#silentMs < STOPPED_AFTER_MS ? [] : [{ node, name: 'workerStopped', message }];
   }
 
-  async runMoveStep(address: string, ask: MoveAsk): Promise<BrokerAnswer> {
+  async runMoveStep(address: string, ask: MoveAsk): Promise<RocketmqProbeAnswer> {
     const masterAddress = ask.kind === 'awaitCopy' ? ask.masterAddress : address;
     const cluster = this.#ports.nodeApi.state().registrations.get(masterAddress)?.cluster ?? null;
     const answer = await this.#worker.call(async (worker) =>

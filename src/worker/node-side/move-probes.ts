@@ -7,7 +7,7 @@ import { accepted } from '../../core/primitives/refusal.ts';
 import { movableSet, runningDrill } from '../../core/state/site-moves/drill-queries.ts';
 import { type Drill, type DrillMove, movableKey } from '../../core/state/site-moves/drill-state.ts';
 import type { MetadataState } from '../../core/state/state.ts';
-import type { MoveTarget } from '../ports.ts';
+import type { MoveProbeTarget } from '../ports.ts';
 import type { NodeSide } from './ports.ts';
 import type { WorkerThread } from './worker-thread.ts';
 
@@ -33,7 +33,7 @@ const REPORT_EVERY_MS = 250;
  */
 const STALE_LIMIT_MS = 30_000;
 
-function targetOf(state: MetadataState, move: DrillMove, parallel: number): MoveTarget {
+function targetOf(state: MetadataState, move: DrillMove, parallel: number): MoveProbeTarget {
   const leastMs = move.isBrokerSet ? PROBE_EVERY_MS.brokerSet : PROBE_EVERY_MS.group;
   const everyMs = Math.max(leastMs, PAUSE_MS_PER_MOVE * Math.min(parallel, state.drillMoves.size));
   const row = movableKey(move);
@@ -50,7 +50,7 @@ function targetOf(state: MetadataState, move: DrillMove, parallel: number): Move
  * Returns the masters to probe. A move that waits for its next attempt is still probed, so that its measured gap
  * includes the failed attempts.
  */
-function targetsOf(state: MetadataState, parallel: number): MoveTarget[] {
+function targetsOf(state: MetadataState, parallel: number): MoveProbeTarget[] {
   const moves = [...state.drillMoves.values()];
   const moving = moves.filter((move) => move.state === 'moving');
   const retried = moves.filter((move) => move.state === 'waiting' && move.to !== null);
@@ -99,7 +99,7 @@ export class MoveProbeReporter {
 
   async #follow({ id, startedWallMs, parallel }: Drill): Promise<void> {
     const { nodeApi, clock } = this.#side;
-    const probe = (targets: readonly MoveTarget[]) =>
+    const probe = (targets: readonly MoveProbeTarget[]) =>
       this.#worker.call(async (worker) => accepted(await worker.probeMoves(id, targets)));
     let currentMs = clock.now().monotonicMs;
     // A node that starts during a drill knows only once it has caught up which moves it has missed in part.

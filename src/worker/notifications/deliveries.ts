@@ -5,7 +5,7 @@ import type { Application } from '../../core/state/applications/application.ts';
 import type { FeaturePorts } from '../feature.ts';
 import type { WaitingCalls } from '../node-side/notifications.ts';
 import { WEBHOOK_LIMITS } from './limits.ts';
-import { type CallFailure, callWebhook, type Target, targetOf } from './webhook-call.ts';
+import { callWebhook, targetOf, type WebhookFailure, type WebhookTarget } from './webhook-call.ts';
 
 type Ports = {
   readonly node: Pick<FeaturePorts['node'], 'log'>;
@@ -16,7 +16,7 @@ type Ports = {
 type Recorder = (key: string, calls: readonly WebhookCall[]) => Promise<readonly WebhookCall[]>;
 
 /** `application` is null for the operators. */
-export type Receiver = { readonly webhook: string; readonly application: Application | null };
+export type WebhookReceiver = { readonly webhook: string; readonly application: Application | null };
 
 /** The calls of one URL that have failed in a row. */
 type Failure = {
@@ -44,7 +44,7 @@ export class Deliveries {
   readonly #ports: Ports;
   readonly #record: Recorder;
   /** These maps have at most one entry for each application, by `cluster/name`, and one for the operators. */
-  #receivers: ReadonlyMap<string, Receiver> = new Map();
+  #receivers: ReadonlyMap<string, WebhookReceiver> = new Map();
   readonly #failures = new Map<string, Failure>();
   readonly #histories = new Map<string, CallHistory>();
   /** The deliveries under way, and whether each began as a retry. */
@@ -81,7 +81,7 @@ export class Deliveries {
 
   /** Asks the node for the waiting calls, starts their delivery, and returns the node's answer. */
   async serve<Waiting extends Pick<WaitingCalls, 'tierId' | 'calls'>>(
-    receivers: ReadonlyMap<string, Receiver>,
+    receivers: ReadonlyMap<string, WebhookReceiver>,
     ask: () => Promise<Waiting | null>,
   ): Promise<Waiting | null> {
     // Note the running deliveries before asking the node. If one ends meanwhile, the answer may still list its calls,
@@ -103,7 +103,7 @@ export class Deliveries {
   }
 
   /** Whether the service's rate limit allows a call now. If so, that call is counted. */
-  takeTurn({ pace }: Target): boolean {
+  takeTurn({ pace }: WebhookTarget): boolean {
     if ((this.#pausedUntilMs.get(pace.key) ?? 0) > this.#nowMs()) return false;
     this.#pausedUntilMs.set(pace.key, this.#nowMs() + pace.gapMs);
     return true;
@@ -170,13 +170,18 @@ export class Deliveries {
     return history;
   }
 
-  #dropped(key: string, history: CallHistory, calls: readonly WebhookCall[], { reason }: CallFailure): void {
+  #dropped(
+    key: string,
+    history: CallHistory,
+    calls: readonly WebhookCall[],
+    { reason }: WebhookFailure,
+  ): void {
     history.dropped = { reason, atMs: this.#nowMs() };
     const alerts = calls.map(({ event, notice }) => `${notice.alertId} ${event}`).join(', ');
     void this.#ports.node.log('warn', { event: 'webhook.dropped', application: key, alerts }, reason);
   }
 
-  #failed(key: string, webhook: string, { reason, retryAfterMs = 0 }: CallFailure): void {
+  #failed(key: string, webhook: string, { reason, retryAfterMs = 0 }: WebhookFailure): void {
     const { firstRetryMs, longestRetryAfterMs } = WEBHOOK_LIMITS;
     const longestRetryMs =
       key === OPERATORS ? WEBHOOK_LIMITS.operatorsRetryMs : WEBHOOK_LIMITS.longestRetryMs;

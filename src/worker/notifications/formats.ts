@@ -35,7 +35,7 @@ type Request = {
   readonly query?: Record<string, string>;
 };
 
-export type Pace = {
+export type WebhookPace = {
   /** The key by which the service limits its rate. Webhooks with the same key share one rate limit. */
   readonly key: string;
   /** The least time between two calls. */
@@ -47,7 +47,7 @@ export type Format = {
   readonly address: RegExp | null;
   /** True for a chat, which gets all pending alerts in one message. Other services get one request for each alert. */
   readonly isChat: boolean;
-  paceOf(url: URL, secret: string | null): Pace;
+  paceOf(url: URL, secret: string | null): WebhookPace;
   request(message: WebhookMessage): Request;
   readonly refusalIn: RefusalReader;
 };
@@ -55,7 +55,10 @@ export type Format = {
 const digestOf = (text: string): string => createHash('sha256').update(text).digest('hex').slice(0, 32);
 
 /** Gives each URL its own rate limit. The URL's fragment is left out of the key, because the service never sees it. */
-const paceByUrl = (url: URL, gapMs: number): Pace => ({ key: url.origin + url.pathname + url.search, gapMs });
+const paceByUrl = (url: URL, gapMs: number): WebhookPace => ({
+  key: url.origin + url.pathname + url.search,
+  gapMs,
+});
 
 const withinBytes =
   (bytes: number) =>

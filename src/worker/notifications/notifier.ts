@@ -10,9 +10,9 @@ import { durationText } from '../../core/primitives/figure-text.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { type Application, applicationKey } from '../../core/state/applications/application.ts';
 import type { Feature, FeaturePorts } from '../feature.ts';
-import { Deliveries, type Receiver } from './deliveries.ts';
+import { Deliveries, type WebhookReceiver } from './deliveries.ts';
 import { WEBHOOK_LIMITS } from './limits.ts';
-import { type CallFailure, callWebhook, secretOf, type Target, targetOf } from './webhook-call.ts';
+import { callWebhook, secretOf, targetOf, type WebhookFailure, type WebhookTarget } from './webhook-call.ts';
 
 type Ports = Pick<FeaturePorts, 'applications'> & {
   readonly node: Pick<
@@ -26,7 +26,12 @@ type Ports = Pick<FeaturePorts, 'applications'> & {
  * Builds the calls of a webhook test. A receiver that is not a chat also gets the `cleared` event, so that the test
  * leaves no incident open.
  */
-function testCalls(application: string, by: string, wallMs: number, { format }: Target): WebhookCall[] {
+function testCalls(
+  application: string,
+  by: string,
+  wallMs: number,
+  { format }: WebhookTarget,
+): WebhookCall[] {
   const notice = {
     id: `test-${wallMs}`,
     application,
@@ -82,7 +87,7 @@ export class Notifier implements Feature {
   /**
    * Returns the map entry for an application, or with null for the operators. The list is empty if no webhook is set.
    */
-  #receiverOf(application: Application | null): [string, Receiver][] {
+  #receiverOf(application: Application | null): [string, WebhookReceiver][] {
     const webhook = application === null ? this.#ports.brokers.webhooks.operators : application.webhook;
     return webhook == null
       ? []
@@ -108,7 +113,7 @@ export class Notifier implements Feature {
       );
     const { wallMs } = clock.now();
     const settings = { ...webhooks, timeoutMs: Math.min(webhooks.timeoutMs, WEBHOOK_LIMITS.testTimeoutMs) };
-    let failure: CallFailure | null = null;
+    let failure: WebhookFailure | null = null;
     for (const call of testCalls(key, by, wallMs, target.value))
       failure ??= await callWebhook(
         target.value,
@@ -118,7 +123,12 @@ export class Notifier implements Feature {
     return accepted({ host: url.host, format: formatName, failure: failure?.reason ?? null });
   }
 
-  #problemOf(key: string, { webhook }: Receiver, isRaised: boolean, isCrowded: boolean): string | null {
+  #problemOf(
+    key: string,
+    { webhook }: WebhookReceiver,
+    isRaised: boolean,
+    isCrowded: boolean,
+  ): string | null {
     const target = targetOf(key, webhook, this.#ports.brokers.webhooks);
     if (!target.ok)
       return `is not called: ${target.refusal.message}. Change the application's webhook, or the configuration of every node.`;
@@ -133,7 +143,10 @@ export class Notifier implements Feature {
       : null;
   }
 
-  async #setAlerts(receivers: ReadonlyMap<string, Receiver>, crowded: ReadonlySet<string>): Promise<void> {
+  async #setAlerts(
+    receivers: ReadonlyMap<string, WebhookReceiver>,
+    crowded: ReadonlySet<string>,
+  ): Promise<void> {
     const { node } = this.#ports;
     const raised = this.#deliveries.failures.size === 0 ? null : await node.raisedIds(['webhookFails']);
     const findings = [...receivers].flatMap(([application, receiver]): AlertFinding[] => {

@@ -10,7 +10,7 @@ import { accepted, type Result, refused } from '../../core/primitives/refusal.ts
 import { type PostAnswer, post } from '../../net/outbound/post.ts';
 import { ProxyError } from '../../net/outbound/proxy-environment.ts';
 import { portOf } from '../../net/outbound/url-parts.ts';
-import { FORMATS, type Format, type Pace, SECRET_PREFIX, type WebhookMessage } from './formats.ts';
+import { FORMATS, type Format, SECRET_PREFIX, type WebhookMessage, type WebhookPace } from './formats.ts';
 import { WEBHOOK_LIMITS } from './limits.ts';
 import type { WebhookSettings } from './settings.ts';
 
@@ -31,12 +31,12 @@ export function parseAllowedHost(text: string): ((url: URL) => boolean) | null {
     (port === undefined || Number(port) === portOf(url));
 }
 
-export type Target = {
+export type WebhookTarget = {
   readonly url: URL;
   readonly formatName: string;
   readonly format: Format;
   readonly secret: string | null;
-  readonly pace: Pace;
+  readonly pace: WebhookPace;
 };
 
 /**
@@ -50,7 +50,11 @@ const optionOf = ({ hash }: URL, name: string): string | null =>
  * Reads the webhook of `receiver`, an application's `cluster/name` or {@link OPERATORS}, or says why this node does not call it.
  * Format and secret are in the URL's fragment, which is never sent, and is withheld from readers like the rest of the URL.
  */
-export function targetOf(receiver: string, webhook: string, settings: WebhookSettings): Result<Target> {
+export function targetOf(
+  receiver: string,
+  webhook: string,
+  settings: WebhookSettings,
+): Result<WebhookTarget> {
   const objection = (why: string) => refused('invalidRequest', why);
   const url = URL.canParse(webhook) ? new URL(webhook) : null;
   if (url === null || !['http:', 'https:'].includes(url.protocol) || url.username !== '')
@@ -72,7 +76,7 @@ export function targetOf(receiver: string, webhook: string, settings: WebhookSet
   return accepted({ url, formatName, format, secret, pace: format.paceOf(url, secret) });
 }
 
-export type CallFailure = {
+export type WebhookFailure = {
   readonly reason: string;
   readonly retryAfterMs?: number;
   /** Whether the receiver objects to what this message says, so that a retry cannot succeed. */
@@ -85,7 +89,7 @@ export type CallFailure = {
  */
 const CONTENT_STATUSES = [413, 422];
 
-function failureIn(answer: PostAnswer, format: Format, host: string): CallFailure | null {
+function failureIn(answer: PostAnswer, format: Format, host: string): WebhookFailure | null {
   const { status, retryAfterMs, proxy } = answer;
   const refusal = format.refusalIn(answer);
   if (status >= 200 && status < 300 && refusal === null) return null;
@@ -101,10 +105,10 @@ function failureIn(answer: PostAnswer, format: Format, host: string): CallFailur
 
 /** Posts the message. Resolves to null if the receiver has accepted it. */
 export async function callWebhook(
-  { format, secret, ...target }: Target,
+  { format, secret, ...target }: WebhookTarget,
   message: Omit<WebhookMessage, 'secret' | 'consoleUrl'>,
   { timeoutMs, consoleUrl }: WebhookSettings,
-): Promise<CallFailure | null> {
+): Promise<WebhookFailure | null> {
   const { body, headers, query = {} } = format.request({ ...message, secret, consoleUrl });
   const url = new URL(target.url);
   for (const [name, value] of Object.entries(query)) url.searchParams.set(name, value);

@@ -12,7 +12,7 @@ import { accepted } from '../../../src/core/primitives/refusal.ts';
 import type { BrokerGroup, Topic } from '../../../src/core/state/state.ts';
 import { systemTimers } from '../../../src/platform/clock.ts';
 import { derivePassword, KEEPER_USER, keeperRules } from '../../../src/redis/access-rules.ts';
-import { type Command, type OpenConnection, openConnection } from '../../../src/redis/connections.ts';
+import { type OpenConnection, openConnection, type RedisCommand } from '../../../src/redis/connections.ts';
 import { type FakeNode, fakeNode, keyOf, must } from '../../http/fake-node.ts';
 import { ANSWER_TIMEOUT_MS, eventually } from '../../support/eventually.ts';
 import type { Machine } from '../../support/machine.ts';
@@ -69,7 +69,7 @@ async function masterFor(t: TestContext, node: FakeNode, name: string, options: 
 
 /** It also applies the longer timeouts of tests. */
 const recording =
-  (address: string, sent: Command[]): OpenConnection =>
+  (address: string, sent: RedisCommand[]): OpenConnection =>
   async (settings) => {
     const opened = await openConnection({ ...settings, timeoutMs: ANSWER_TIMEOUT_MS });
     if (!opened.ok) return opened;
@@ -92,7 +92,7 @@ export async function streamsFixture(t: TestContext, config: readonly string[] =
       alerts = Object.fromEntries(request.alerts.map(({ name, message }) => [name, message]));
     return accepted({ kind: 'current', index: 0 });
   };
-  const sent: Command[] = [];
+  const sent: RedisCommand[] = [];
   const time = { nowMs: 0, perReadingMs: 0 };
   const now = () => {
     time.nowMs += time.perReadingMs;

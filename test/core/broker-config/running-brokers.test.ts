@@ -2,7 +2,11 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Acl, AclUser } from '../../../src/core/broker-config/acl.ts';
 import { advisedLines, type SetUp } from '../../../src/core/broker-config/advised.ts';
-import { judgeMoves, judgeSets, type ReadBroker } from '../../../src/core/broker-config/running-brokers.ts';
+import {
+  type BrokerWithConfig,
+  judgeMoves,
+  judgeSets,
+} from '../../../src/core/broker-config/running-brokers.ts';
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
 
 const SET_UP: SetUp = {
@@ -19,7 +23,7 @@ function broker(
   changes: Record<string, string> = {},
   acl: Acl = OFF,
   setUp: SetUp | null = SET_UP,
-): ReadBroker {
+): BrokerWithConfig {
   const advised = [...advisedLines(SET_UP)].map(([name, value]): [string, string] => [
     name,
     value ?? 'a:1;b:1;c:1',
@@ -28,14 +32,15 @@ function broker(
   return { label: `broker ${id}`, address: `host-${id}:10911`, setUp, config: accepted({ settings, acl }) };
 }
 
-const SILENT: ReadBroker = { ...broker(3), config: refused('brokerUnreachable', 'No broker answers.') };
+const SILENT: BrokerWithConfig = { ...broker(3), config: refused('brokerUnreachable', 'No broker answers.') };
 
-const findingsOf = (...brokers: ReadBroker[]): string =>
+const findingsOf = (...brokers: BrokerWithConfig[]): string =>
   judgeSets([{ name: 'set-a', brokers }])
     .map(({ level, text }) => `${level}: ${text}`)
     .join('\n');
 
-const warningsOf = (...brokers: ReadBroker[]): string => judgeMoves([{ name: 'set-a', brokers }]).join('\n');
+const warningsOf = (...brokers: BrokerWithConfig[]): string =>
+  judgeMoves([{ name: 'set-a', brokers }]).join('\n');
 
 const rights = (allowed: string[], denied: string[] = []) => ({
   allowed: new Set(allowed),

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import fc from 'fast-check';
 import {
+  type ConfirmationQuestion,
   Confirmations,
   isOutdated,
   judge,
   kindOfDeath,
-  type Question,
   type Voter,
 } from '../../../src/core/detection/confirmation.ts';
 import type { ProbeResult, ProbeResultGround } from '../../../src/core/detection/evidence.ts';
@@ -31,8 +31,8 @@ const say = (verdict: ProbeResult['verdict'], ground?: ProbeResultGround, detail
 
 /** This node is A. `own` gives its own probe result, once for each round. */
 function scenery(roundsAtOnce = 2) {
-  const asked: [NodeName, Question<string>][] = [];
-  const replies: [NodeName, Question<string>, ProbeResult][] = [];
+  const asked: [NodeName, ConfirmationQuestion<string>][] = [];
+  const replies: [NodeName, ConfirmationQuestion<string>, ProbeResult][] = [];
   const own: ((testimony: ProbeResult, nowMs: number) => void)[] = [];
   const heard: string[] = [];
   const leadership = { term: term(3) };

@@ -6,7 +6,7 @@
 import type { ProbeOutcome, ProbePace } from '../../../src/core/detection/evidence.ts';
 import type { TierEvent, WatchTarget } from '../../../src/core/leader/effects.ts';
 import type { ClientReply, ClientRequest } from '../../../src/core/leader/requests.ts';
-import type { BrokerAnswer, BrokerAsk } from '../../../src/core/leader/rocketmq-port.ts';
+import type { BrokerAsk, RocketmqProbeAnswer } from '../../../src/core/leader/rocketmq-port.ts';
 import { NodeLoop } from '../../../src/core/node/node-loop.ts';
 import type { NodeEffect, NodeInput, NodeOptions, PeerMessage } from '../../../src/core/node/ports.ts';
 import type { GroupKey } from '../../../src/core/primitives/identifiers.ts';
@@ -42,7 +42,7 @@ export type HarnessOptions = {
   /** What a probe of this address sees now. */
   readonly probe?: (address: string, node: NodeName) => ProbeOutcome;
   /** What a RocketMQ broker answers to this node; null: the answer never comes. */
-  readonly askBroker?: (address: string, ask: BrokerAsk, node: NodeName) => BrokerAnswer | null;
+  readonly askBroker?: (address: string, ask: BrokerAsk, node: NodeName) => RocketmqProbeAnswer | null;
   readonly control?: (request: ControlRequest, node: NodeName) => ControlOutcome;
 };
 
@@ -342,7 +342,7 @@ export class LoopHarness {
         return;
       case 'askBroker': {
         const { askId, address, ask, timeoutMs } = effect;
-        const silent: BrokerAnswer = { kind: 'silent', waitedMs: timeoutMs };
+        const silent: RocketmqProbeAnswer = { kind: 'silent', waitedMs: timeoutMs };
         const answer =
           this.#options.askBroker === undefined ? silent : this.#options.askBroker(address, ask, node);
         const loop = this.#loops.get(node);

@@ -1,6 +1,10 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { createPendingRequests, Outgoing, Proposals } from '../../../src/core/node/pending-requests.ts';
+import {
+  createPendingRequests,
+  OutgoingEffects,
+  Proposals,
+} from '../../../src/core/node/pending-requests.ts';
 import { nodeName } from '../../../src/core/primitives/identifiers.ts';
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
 import { seededRandom } from '../../../src/core/primitives/seeded-random.ts';
@@ -19,7 +23,7 @@ test('what a member could not read never gets to consensus, whoever proposes it'
   proposals.add({ kind: 'propose', command: tooNew, requester: { kind: 'local', requestId: 1 } });
   proposals.add({ kind: 'propose', command: known, requester: { kind: 'local', requestId: 2 } });
   proposals.add({ kind: 'propose', command: tooNew, requester: null });
-  const out = new Outgoing();
+  const out = new OutgoingEffects();
   const offered = proposals.appendTo(follower, createPendingRequests(1_000), out, {
     monotonicMs: 0,
     wallMs: 0,

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ClientRequest } from '../../../src/core/leader/requests.ts';
 import { AppliedState } from '../../../src/core/node/applied-state.ts';
-import { createPendingRequests, Outgoing } from '../../../src/core/node/pending-requests.ts';
+import { createPendingRequests, OutgoingEffects } from '../../../src/core/node/pending-requests.ts';
 import { checkRequest, RequestRouter } from '../../../src/core/node/request-router.ts';
 import { clusterName, groupName, nodeName } from '../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
@@ -73,7 +73,7 @@ test('a command that the leader may not know is not passed on', () => {
   const self = nodeName('node-a');
   const timing = { electionTimeoutMs: 500, heartbeatIntervalMs: 50, clockDriftRatio: 0.1 };
   const nothing = { hardState: { term: 0, votedFor: null, commitIndex: 0 }, snapshot: null, entries: [] };
-  const out = new Outgoing();
+  const out = new OutgoingEffects();
   const router = new RequestRouter({
     raft: createRaftCore({ self, voters: [self], ...timing }, nothing, seededRandom(1), 0, 1),
     pending: createPendingRequests(1_000),

@@ -3,7 +3,7 @@ import { describe, test } from 'node:test';
 import type { ServerReport } from '../../../src/core/detection/evidence.ts';
 import { epoch, lineage, type ReplicaId, siteName } from '../../../src/core/primitives/identifiers.ts';
 import { chooseCandidate, leavesNothing, notToldApart } from '../../../src/core/promotion/candidates.ts';
-import type { Choice } from '../../../src/core/promotion/choice.ts';
+import type { PromotionChoice } from '../../../src/core/promotion/choice.ts';
 import { type CountedRead, coverageOf, type ServerRead } from '../../../src/core/promotion/coverage.ts';
 import type { BrokerGroup, GroupPhase } from '../../../src/core/state/state.ts';
 import {
@@ -35,7 +35,7 @@ describe('candidates', () => {
       reads,
       collectionOver,
     });
-  const short = (choice: Choice): string => {
+  const short = (choice: PromotionChoice): string => {
     if (choice.kind !== 'promote') return choice.kind;
     return `${choice.candidate}@${choice.cut} ${choice.reinstated ? 'reinstated' : choice.ground}`;
   };

@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { InvariantError } from '../../../src/core/primitives/assert.ts';
-import { Progress } from '../../../src/core/raft/progress.ts';
+import { FollowerProgress } from '../../../src/core/raft/progress.ts';
 
 const LIMITS = { appendsInFlight: 2, appendBytesInFlight: 100 };
 
 test('next stays past match, whatever is answered', () => {
-  const progress = new Progress(5, 0, LIMITS);
+  const progress = new FollowerProgress(5, 0, LIMITS);
   assert.equal(progress.matched(7, 1), true);
   assert.equal(progress.nextIndex, 8);
   assert.equal(progress.matched(6, 1), false);
@@ -15,7 +15,7 @@ test('next stays past match, whatever is answered', () => {
 });
 
 test('a new phase forgets what was under way in the one before', () => {
-  const progress = new Progress(1, 0, LIMITS);
+  const progress = new FollowerProgress(1, 0, LIMITS);
   progress.replicate();
   progress.inFlight.add(1, 10);
   progress.inFlight.add(2, 10);

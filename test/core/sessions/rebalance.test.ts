@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { type Member, rebalance } from '../../../src/core/sessions/rebalance.ts';
+import { type RebalanceMember, rebalance } from '../../../src/core/sessions/rebalance.ts';
 import type { Topic } from '../../../src/core/state/state.ts';
 import { queueKey, setsOf } from '../../../src/core/streams/session-messages.ts';
 import { fakeNode, must } from '../../http/fake-node.ts';
@@ -13,7 +13,7 @@ function tierWith(sizes: readonly (readonly [number, number])[], more: Partial<T
     must(node.apply(topicAdd(`t${number}`, size, more)));
     return `t${number}`;
   });
-  const member = (id: string, other: Partial<Member> = {}): Member => ({
+  const member = (id: string, other: Partial<RebalanceMember> = {}): RebalanceMember => ({
     id,
     idc: 'idc-a',
     topics,
@@ -22,7 +22,7 @@ function tierWith(sizes: readonly (readonly [number, number])[], more: Partial<T
     previous: [],
     ...other,
   });
-  const assignTo = (members: readonly Member[]) => {
+  const assignTo = (members: readonly RebalanceMember[]) => {
     const assigned = rebalance(node.store, cluster, members);
     const holdings = members.map(({ id }) => assigned.shares.get(id) ?? []);
     const after = members.map((one, at) => ({ ...one, previous: setsOf(holdings[at] ?? []) }));
@@ -44,7 +44,7 @@ test('a join moves only the smallest even share, and a leave moves nothing of th
     (sizes, steps) => {
       const { member, assignTo } = tierWith(sizes);
       const total = sizes.flat().reduce((sum, count) => sum + count);
-      let members: readonly Member[] = assignTo([member('first')]).after;
+      let members: readonly RebalanceMember[] = assignTo([member('first')]).after;
       for (const [number, leaver] of steps.entries()) {
         const joins = leaver === null || members.length === 1;
         const { after, counts, moved } = assignTo(

@@ -13,8 +13,8 @@ import { finish } from '../../../src/core/primitives/steps.ts';
 import { ruleOfMembers } from '../../../src/core/promotion/write-rule.ts';
 import type { AutomaticStop, BrokerGroup, StopScope } from '../../../src/core/state/state.ts';
 import type { Capacity } from '../../../src/core/what-if/capacity.ts';
-import { type Forecast, forecast, type Row } from '../../../src/core/what-if/forecast.ts';
-import type { GroupView, Present, ServerView, View } from '../../../src/core/what-if/present.ts';
+import { type Forecast, type ForecastRow, forecast } from '../../../src/core/what-if/forecast.ts';
+import type { ForecastGroupView, Present, ServerView, View } from '../../../src/core/what-if/present.ts';
 import { type Asked, understand } from '../../../src/core/what-if/question.ts';
 import { addressOf, group, M, report, SITE_A, SITE_B, syncSet } from '../promotion/group-fixture.ts';
 import { NO_CAPACITY } from './asking.ts';
@@ -56,7 +56,7 @@ export function view(
   slaves: readonly ReplicaId[],
   change: Partial<BrokerGroup> = {},
   seen: Readonly<Record<string, Seen>> = {},
-): GroupView {
+): ForecastGroupView {
   const all = group(change);
   const name = groupName(change.name ?? all.name);
   const declared = {
@@ -105,11 +105,11 @@ export function foresee(
   return finish(forecast(tier, views, question.value, () => capacity));
 }
 
-export const rowOf = (one: View, asked: Asked | string, tier = present()): Row =>
+export const rowOf = (one: View, asked: Asked | string, tier = present()): ForecastRow =>
   must(foresee([one], asked, tier).rows[0], 'a row');
 
 /** Outcome, cause, masters and command in one line. */
-export const brief = ({ outcome, cause, nextMaster, otherCandidates, command }: Row): string =>
+export const brief = ({ outcome, cause, nextMaster, otherCandidates, command }: ForecastRow): string =>
   [
     outcome,
     cause,

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
-import type { Inspection } from '../../../src/core/promotion/control.ts';
+import type { ServerInspection } from '../../../src/core/promotion/control.ts';
 import { infoProblems } from '../../../src/redis/actions/inspect.ts';
 import { parseInfo } from '../../../src/redis/info-report.ts';
 import type { RedisDriverOptions } from '../../../src/redis/redis-driver.ts';
@@ -24,13 +24,14 @@ async function look(
   t: TestContext,
   server: RedisServer,
   options: Partial<RedisDriverOptions> = {},
-): Promise<Inspection> {
+): Promise<ServerInspection> {
   const outcome = await control(createTestDriver(t, options), targetOf(server, 'a'), INSPECT);
   if (outcome.kind !== 'inspected') assert.fail(outcome.kind === 'failed' ? outcome.detail : outcome.kind);
   return outcome.inspection;
 }
 
-const codesOf = (inspection: Inspection): readonly string[] => inspection.problems.map(({ code }) => code);
+const codesOf = (inspection: ServerInspection): readonly string[] =>
+  inspection.problems.map(({ code }) => code);
 
 test('a plain server is fit; looking changes nothing and says what adopting it would change', async (t) => {
   const server = await serverFor(t);

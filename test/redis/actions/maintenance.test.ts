@@ -7,7 +7,7 @@ import { epoch } from '../../../src/core/primitives/identifiers.ts';
 import type { MaintenanceTask } from '../../../src/core/promotion/maintenance.ts';
 import { deniedToPrograms } from '../../../src/core/promotion/programs.ts';
 import { readerPurpose } from '../../../src/core/state/groups/readers.ts';
-import type { Reader } from '../../../src/core/state/state.ts';
+import type { DeclaredReader } from '../../../src/core/state/state.ts';
 import { sealText } from '../../../src/redis/sealed-text.ts';
 import { eventually } from '../../support/eventually.ts';
 import {
@@ -25,7 +25,7 @@ import {
 const maintenance = (task: MaintenanceTask) => ({ kind: 'upkeep', task }) as const;
 const sealed = (text: string): string => sealText(STEERING_SECRET, readerPurpose(GROUP), text);
 const REVOKE = { kind: 'revoke', killClients: false, prepare: false } as const;
-const BACKUP: Reader = {
+const BACKUP: DeclaredReader = {
   name: 'backup',
   role: 'stream',
   address: null,
@@ -68,7 +68,7 @@ test("an unknown server at a reader's address is left alone", async (t) => {
   const other = await serverFor(t);
   const target = targetOf(stranger, 'reader');
   const client = stranger.client();
-  const reader: Reader = {
+  const reader: DeclaredReader = {
     ...BACKUP,
     role: 'replica',
     sealedPassword: null,

@@ -3,7 +3,7 @@
 import assert from 'node:assert/strict';
 import { Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
-import type { BrokerAnswer, BrokerAsk } from '../../../src/core/leader/rocketmq-port.ts';
+import type { BrokerAsk, RocketmqProbeAnswer } from '../../../src/core/leader/rocketmq-port.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { BrokerClient, type DialGuard, ROCKETMQ_LIMITS } from '../../../src/rocketmq/client/broker-client.ts';
 import { REQUEST, RESPONSE } from '../../../src/rocketmq/wire/codes.ts';
@@ -93,7 +93,7 @@ async function brokerFor(t: TestContext): Promise<{ broker: ScriptedBroker; port
   return { broker, port };
 }
 
-const kindOf = ({ kind }: BrokerAnswer): string => kind;
+const kindOf = ({ kind }: RocketmqProbeAnswer): string => kind;
 
 test('a role change goes out as a request, with everything that a broker looks at', async (t) => {
   const { broker, port } = await brokerFor(t);
@@ -247,7 +247,7 @@ test('unfinished answers share a budget, and one that is cut off for it is no ev
   const { port } = await brokerFor(t);
   const { answerBytes, allAnswersBytes } = ROCKETMQ_LIMITS;
   const parts = { code: RESPONSE.success, body: Buffer.alloc(answerBytes - 1_000) };
-  const asked: Promise<BrokerAnswer>[] = [];
+  const asked: Promise<RocketmqProbeAnswer>[] = [];
   while (asked.length <= allAnswersBytes / answerBytes) {
     const { broker } = await brokerFor(t);
     broker.script = (request, socket) => socket.write(bytesOf(request, parts).subarray(0, -1));

@@ -1,7 +1,7 @@
 /** A second broker registers as id 0. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import type { BrokerAnswer } from '../../../src/core/leader/rocketmq-port.ts';
+import type { RocketmqProbeAnswer } from '../../../src/core/leader/rocketmq-port.ts';
 import { groupName } from '../../../src/core/primitives/identifiers.ts';
 import { CLAIM_WAIT_MS } from '../../../src/rocketmq/listener/master-claims.ts';
 import { RESPONSE } from '../../../src/rocketmq/wire/codes.ts';
@@ -11,11 +11,11 @@ import { openListener } from './open-listener.ts';
 
 const HOLDER = '10.1.0.7:10911';
 const CLAIMANT = '10.2.0.7:10911';
-const LIVES: BrokerAnswer = { kind: 'answeredError', code: 1, remark: 'not in controller mode' };
+const LIVES: RocketmqProbeAnswer = { kind: 'answeredError', code: 1, remark: 'not in controller mode' };
 
 async function withMaster(t: TestContext, stateVersion = 0) {
   const world = { answer: LIVES, probes: 0, nowMs: 0 };
-  const ask = async (): Promise<BrokerAnswer> => {
+  const ask = async (): Promise<RocketmqProbeAnswer> => {
     world.probes += 1;
     return world.answer;
   };

@@ -3,7 +3,7 @@ import { describe, it } from 'node:test';
 import fc from 'fast-check';
 import { REQUEST } from '../../../src/rocketmq/wire/codes.ts';
 import { damageText } from '../../../src/rocketmq/wire/damage.ts';
-import { encodeFrame, FrameReader, Pieces } from '../../../src/rocketmq/wire/frames.ts';
+import { encodeFrame, FramePieces, FrameReader } from '../../../src/rocketmq/wire/frames.ts';
 import { REMOTING_LIMITS } from '../../../src/rocketmq/wire/limits.ts';
 import {
   createRequest,
@@ -259,7 +259,7 @@ describe('pieces', () => {
       );
       fc.assert(
         fc.property(fc.array(action, { maxLength: 60 }), (actions) => {
-          const pieces = new Pieces();
+          const pieces = new FramePieces();
           let expected = Buffer.alloc(0);
           let pushed = 0;
           const handedOut: { readonly bytes: Buffer; readonly copy: Buffer }[] = [];
@@ -296,7 +296,7 @@ describe('pieces', () => {
 
     it('reserves at most twice of what arrived, and few objects for many short pieces', () => {
       for (const pieceBytes of [1, 3, 100, 1_460, 15_000]) {
-        const pieces = new Pieces();
+        const pieces = new FramePieces();
         const before = process.memoryUsage().arrayBuffers;
         const piece = Buffer.allocUnsafeSlow(pieceBytes);
         let arrived = 0;

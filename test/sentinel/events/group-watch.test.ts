@@ -4,7 +4,7 @@ import type { EvidenceRow } from '../../../src/core/detection/evidence.ts';
 import { clusterName, nodeName, type ReplicaId } from '../../../src/core/primitives/identifiers.ts';
 import { GroupWatch } from '../../../src/sentinel/events/group-watch.ts';
 import { GroupDirectory } from '../../../src/sentinel/group-directory.ts';
-import { Sightings } from '../../../src/sentinel/ports.ts';
+import { ServerSightings } from '../../../src/sentinel/ports.ts';
 import { keyOf } from '../../http/fake-node.ts';
 import { first, groupWith, NAME, second, third } from './group-life.ts';
 
@@ -19,7 +19,7 @@ function watched(t: { after(act: () => void): void }) {
   const watch = new GroupWatch({
     nodeApi: node,
     directory: new GroupDirectory(clusterName('default')),
-    sightings: new Sightings(node, nodeName('node-a')),
+    sightings: new ServerSightings(node, nodeName('node-a')),
     quorum: () => 2,
     hasSubscribers: () => true,
     publish: (publications) => told.push(...publications.map((one) => `${one.channel} ${one.payload}`)),

@@ -9,7 +9,7 @@ import type { Result } from '../../../src/core/primitives/refusal.ts';
 import { refused } from '../../../src/core/primitives/refusal.ts';
 import type { Command } from '../../../src/core/state/command.ts';
 import { findTopic } from '../../../src/core/state/queries.ts';
-import type { NextPhase } from '../../../src/core/state/tier/topic-changes.ts';
+import type { NextTopicChangePhase } from '../../../src/core/state/tier/topic-changes.ts';
 import { delayedKey, SCHEDULE_SCRIPT } from '../../../src/core/streams/delayed.ts';
 import { streamKey } from '../../../src/core/streams/keys.ts';
 import { STALE_GENERATION } from '../../../src/core/streams/ownership-scripts.ts';
@@ -341,7 +341,7 @@ export class ConsumerLife {
   }
 
   /** Faults that wait for this step of a change strike now, or a little later. */
-  #reached(step: NextPhase): void {
+  #reached(step: NextTopicChangePhase): void {
     const { world, strikes, tier } = this.#life;
     world.count(`queues.${step}`);
     world.note(`the change of queues goes on: ${step}`);

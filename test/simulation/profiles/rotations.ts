@@ -6,7 +6,7 @@
 import { must } from '../../../src/core/primitives/assert.ts';
 import { type GroupKey, groupName, siteName } from '../../../src/core/primitives/identifiers.ts';
 import type { Command } from '../../../src/core/state/command.ts';
-import type { Report, RotationTerms } from '../../../src/core/state/rotations/report-state.ts';
+import type { RotationTerms, StoredDrillReport } from '../../../src/core/state/rotations/report-state.ts';
 import type { MetadataState } from '../../../src/core/state/state.ts';
 import { type OpenWindow, rotations as rotationOracle } from '../oracles/brokers/rotations.ts';
 import type { Oracle } from '../oracles/oracle.ts';
@@ -68,7 +68,7 @@ class Operator {
   #orders: readonly Order[];
   #state: MetadataState | null = null;
   /** As it was when the last command was decided. */
-  #report: Report | undefined;
+  #report: StoredDrillReport | undefined;
   #isMissed = false;
   readonly #given = new Set<Order['kind']>();
 
@@ -86,7 +86,7 @@ class Operator {
 
   #decided(state: MetadataState): void {
     const report = state.reports.find(({ kind }) => kind === 'rotation');
-    const line = (one?: Report) =>
+    const line = (one?: StoredDrillReport) =>
       `${one?.outcome}: ${one?.steps.map((step) => step.state).join(' ')}; ${one?.pauses.filter(({ endedWallMs }) => endedWallMs === null).map(({ detail }) => `paused: ${detail}`)}${one?.abort?.reason ?? ''}`;
     if (line(report) !== line(this.#report)) this.life.world.note(`rotation ${line(report)}`);
     this.#state = state;
@@ -168,7 +168,7 @@ class Operator {
   }
 }
 
-function hasCome({ step, moment }: Order, { steps }: Report, state: MetadataState): boolean {
+function hasCome({ step, moment }: Order, { steps }: StoredDrillReport, state: MetadataState): boolean {
   if (steps[step]?.state !== 'running') return false;
   if (moment === 'moving') return [...state.drillMoves.values()].some((row) => row.state === 'moving');
   return moment === 'begun' || [...state.groups.values()].some(({ phase }) => phase.kind === moment);

@@ -3,13 +3,13 @@
  * reconnects, never resends and never queues, and closes a connection that did not answer in time.
  */
 import type {
-  Command,
-  Connection,
   ConnectionSettings,
   OpenConnection,
-  Reply,
+  RedisCommand,
+  RedisConnection,
+  RedisReply,
 } from '../../../src/redis/connections.ts';
-import type { Answer, CallFailure } from '../../../src/redis/outcome.ts';
+import type { CallFailure, RedisAnswer } from '../../../src/redis/outcome.ts';
 import type { ClientGround } from './ground.ts';
 import type { ModelServer } from './model-server.ts';
 import type { End, Place, Traffic } from './network.ts';
@@ -25,7 +25,7 @@ const BAD_CERTIFICATE = {
 type Waiting = {
   readonly replies: AnyReply[];
   readonly count: number;
-  settle(answer: Answer<AnyReply[]>): void;
+  settle(answer: RedisAnswer<AnyReply[]>): void;
 };
 
 /** One connection with replies in the order of the commands. */
@@ -73,7 +73,11 @@ export class ModelClient {
   }
 
   /** All at once on the socket; `settle` gets as many replies as there were commands. */
-  send(commands: readonly Command[], timeoutMs: number, settle: (answer: Answer<AnyReply[]>) => void): void {
+  send(
+    commands: readonly RedisCommand[],
+    timeoutMs: number,
+    settle: (answer: RedisAnswer<AnyReply[]>) => void,
+  ): void {
     if (this.#early !== null) {
       settle({ ok: true, value: [this.#early] });
       return;
@@ -126,16 +130,19 @@ export class ModelClient {
   }
 }
 
-const nameOf = (command: Command): string => command.slice(0, 2).join(' ');
+const nameOf = (command: RedisCommand): string => command.slice(0, 2).join(' ');
 
-function asReply(name: string, given: AnyReply | undefined): Answer<Reply> {
+function asReply(name: string, given: AnyReply | undefined): RedisAnswer<RedisReply> {
   const reply = plain(given ?? null);
   return reply instanceof ErrorReply
     ? failure('answeredError', `${name}: ${reply.message}`)
     : { ok: true, value: reply };
 }
 
-function asTransaction(commands: readonly Command[], replies: readonly AnyReply[]): Answer<readonly Reply[]> {
+function asTransaction(
+  commands: readonly RedisCommand[],
+  replies: readonly AnyReply[],
+): RedisAnswer<readonly RedisReply[]> {
   const early = replies.findIndex((reply) => reply instanceof ErrorReply);
   const first = replies[early];
   if (first instanceof ErrorReply) {
@@ -145,7 +152,7 @@ function asTransaction(commands: readonly Command[], replies: readonly AnyReply[
   if (results === null || typeof results !== 'object' || results instanceof ErrorReply) {
     return failure('answeredError', 'EXEC: answer is incomplete');
   }
-  const values: Reply[] = [];
+  const values: RedisReply[] = [];
   for (const [index, result] of results.entries()) {
     const value = plain(result);
     if (value instanceof ErrorReply) {
@@ -156,7 +163,7 @@ function asTransaction(commands: readonly Command[], replies: readonly AnyReply[
   return { ok: true, value: values };
 }
 
-function connectionOn(client: ModelClient, answered: () => void): Connection {
+function connectionOn(client: ModelClient, answered: () => void): RedisConnection {
   return {
     call: (command, timeoutMs) =>
       new Promise((resolve) => {
@@ -184,14 +191,14 @@ function open(
   from: Place,
   { address, credentials, timeoutMs }: ConnectionSettings,
   answered: () => void,
-): Promise<Answer<Connection>> {
+): Promise<RedisAnswer<RedisConnection>> {
   return new Promise((resolve) => {
     if (server === undefined) {
       resolve(failure('silent', `no connection within ${timeoutMs} ms`));
       return;
     }
     let settled = false;
-    const settle = (answer: Answer<Connection>): void => {
+    const settle = (answer: RedisAnswer<RedisConnection>): void => {
       if (settled) return;
       settled = true;
       stopTimer();

@@ -1,5 +1,5 @@
 /** What a server answers, and what it sends to those who replicate from it. */
-import type { Command, Reply } from '../../../src/redis/connections.ts';
+import type { RedisCommand, RedisReply } from '../../../src/redis/connections.ts';
 import type { StreamEntry, Write } from './replication-stream.ts';
 
 export class ErrorReply {
@@ -13,9 +13,9 @@ export class ErrorReply {
 export type AnyReply = string | number | null | ErrorReply | readonly AnyReply[];
 
 /** The first error in a reply, or the reply as a client's library hands it out. */
-export function plain(reply: AnyReply): Reply | ErrorReply {
+export function plain(reply: AnyReply): RedisReply | ErrorReply {
   if (reply === null || typeof reply !== 'object' || reply instanceof ErrorReply) return reply;
-  const parts: Reply[] = [];
+  const parts: RedisReply[] = [];
   for (const part of reply) {
     const value = plain(part);
     if (value instanceof ErrorReply) return value;
@@ -44,4 +44,4 @@ export type ServerMessage =
   | { readonly kind: 'stream'; readonly entry: StreamEntry };
 
 /** Commands that were written to the socket at once. */
-export type ClientMessage = readonly Command[];
+export type ClientMessage = readonly RedisCommand[];

@@ -2,7 +2,7 @@
  * One life of a server, from its start to its end: everything that is in memory. It executes one command after the
  * other, never two at once; what a client waits for (an acknowledgement, the end of a pause) keeps its later commands.
  */
-import type { Command } from '../../../src/redis/connections.ts';
+import type { RedisCommand } from '../../../src/redis/connections.ts';
 import { AccessList } from './access-list.ts';
 import { DATA_COMMANDS, factsOf, fullName, wrongNumberOfWords } from './command-table.ts';
 import { runCommand } from './commands/run-command.ts';
@@ -179,7 +179,7 @@ export class ServerProcess {
     return session;
   }
 
-  #receive(session: Session, commands: readonly Command[]): void {
+  #receive(session: Session, commands: readonly RedisCommand[]): void {
     if (session.gone) return;
     session.queue.push(...commands);
     this.#work(session);
@@ -220,7 +220,7 @@ export class ServerProcess {
     else this.#work(session);
   }
 
-  #execute(session: Session, command: Command): AnyReply | typeof NIL {
+  #execute(session: Session, command: RedisCommand): AnyReply | typeof NIL {
     const name = fullName(command);
     const refusal = this.refusal(session, name, command);
     if (refusal !== null) {
@@ -271,7 +271,7 @@ export class ServerProcess {
     return new ErrorReply(`NOPERM this user has no permissions to run the '${name}' command`);
   }
 
-  refusal(session: Session, name: string, command: Command): ErrorReply | null {
+  refusal(session: Session, name: string, command: RedisCommand): ErrorReply | null {
     if (this.settings.lacks(command)) return new ErrorReply(`ERR unknown command '${command[0]}'`);
     const wrong = wrongNumberOfWords(name, command);
     if (wrong !== null) return new ErrorReply(wrong);
@@ -350,4 +350,4 @@ export class ServerProcess {
   }
 }
 
-const isWrite = (command: Command): boolean => factsOf(fullName(command))?.isWrite === true;
+const isWrite = (command: RedisCommand): boolean => factsOf(fullName(command))?.isWrite === true;

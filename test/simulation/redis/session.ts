@@ -1,5 +1,5 @@
 /** One connection as its server sees it: who logged in, what waits to be executed, and whether a reply is still owed. */
-import type { Command } from '../../../src/redis/connections.ts';
+import type { RedisCommand } from '../../../src/redis/connections.ts';
 import type { User } from './access-list.ts';
 import type { End } from './network.ts';
 import type { AnyReply, ClientMessage, ServerMessage } from './reply.ts';
@@ -12,10 +12,10 @@ export class Session {
   /** When it last sent INFO under a name. That is how one tier sees that another still probes. */
   probedMs: number | null = null;
   /** Commands that arrived and were not executed yet. */
-  readonly queue: Command[] = [];
+  readonly queue: RedisCommand[] = [];
   /** Called when the server gives up what the client waits for; null while nothing is waited for. */
   blocked: { readonly kind: 'wait' | 'read' | 'pause'; readonly takeBack: () => void } | null = null;
-  transaction: Command[] | null = null;
+  transaction: RedisCommand[] | null = null;
   transactionBroken = false;
   /** What `WAIT` asks for: the offset behind this connection's last write; before 7.2, behind its last command. */
   offset = 0n;

@@ -6,7 +6,7 @@
 import type { ClockPort, DriverPort } from '../../../src/core/node/ports.ts';
 import type { NodeName, SiteName } from '../../../src/core/primitives/identifiers.ts';
 import type { SeededRandom } from '../../../src/core/primitives/seeded-random.ts';
-import type { BrokerKind, MetadataState } from '../../../src/core/state/state.ts';
+import type { BrokerGroupKind, MetadataState } from '../../../src/core/state/state.ts';
 
 export type TimerHandle = { readonly id: number };
 
@@ -36,4 +36,4 @@ export type NodeEnvironment = {
   arrive(run: () => void, connection?: string): void;
 };
 
-export type DriverFactory = (environment: NodeEnvironment) => ReadonlyMap<BrokerKind, DriverPort>;
+export type DriverFactory = (environment: NodeEnvironment) => ReadonlyMap<BrokerGroupKind, DriverPort>;

@@ -11,7 +11,7 @@ import { must, unreachable } from '../../../src/core/primitives/assert.ts';
 import type { NodeName, SiteName } from '../../../src/core/primitives/identifiers.ts';
 import { refused } from '../../../src/core/primitives/refusal.ts';
 import { type SeededRandom, seededRandom } from '../../../src/core/primitives/seeded-random.ts';
-import type { BrokerKind } from '../../../src/core/state/state.ts';
+import type { BrokerGroupKind } from '../../../src/core/state/state.ts';
 import { HttpBrokers } from '../../../src/heartbeat/http-brokers.ts';
 import { hasNeverTakenPart } from '../../../src/main/join-gate.ts';
 import { createStallDetector, STALL_LIMITS } from '../../../src/platform/clock.ts';
@@ -35,7 +35,7 @@ type Life = {
   readonly loop: NodeLoop;
   readonly process: Process;
   readonly takingPart: TakingPart;
-  readonly drivers: ReadonlyMap<BrokerKind, DriverPort>;
+  readonly drivers: ReadonlyMap<BrokerGroupKind, DriverPort>;
   readonly waiting: Map<number, { readonly request: ClientRequest; readonly onReply: OnReply }>;
   nextRequestId: number;
   /** A batch was handed over and has not been reported back yet. */
@@ -162,7 +162,7 @@ export class SimulatedNode {
     );
     const timers = new NodeTimers(this.#world, this.clock, process);
     const takingPart = new TakingPart(this.#world, this, timers);
-    const drivers: ReadonlyMap<BrokerKind, DriverPort> =
+    const drivers: ReadonlyMap<BrokerGroupKind, DriverPort> =
       this.#world.options.drivers?.(this.#environment(process, loop)) ?? new Map();
     const ends = { waiting: new Map(), nextRequestId: 1, awaitsDisk: false };
     const life: Life = { loop, process, takingPart, drivers, ...ends };

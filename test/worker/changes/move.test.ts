@@ -1,7 +1,7 @@
 /** A topic moves from Kafka to Streams. The procedure and the state's rules are the product's, and the brokers are fakes. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { EXTERNAL_LIMITS, type Procedure, type Round } from '../../../src/brokers/port.ts';
+import { type ChangeRound, EXTERNAL_LIMITS, type Procedure } from '../../../src/brokers/port.ts';
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
 import type { Command } from '../../../src/core/state/command.ts';
 import { changeOfTopic } from '../../../src/core/state/topic-view.ts';
@@ -139,7 +139,7 @@ class Move {
   }
 
   /** Runs rounds as the driver does, and returns the last one. A round that only waits is followed by a pause of a second. */
-  async run(rounds = ENOUGH_ROUNDS): Promise<Round> {
+  async run(rounds = ENOUGH_ROUNDS): Promise<ChangeRound> {
     const { sinceIndex } = this.topic.change ?? assert.fail('the move has ended');
     if (this.#phase?.sinceIndex !== sinceIndex)
       this.#phase = { sinceIndex, ageMs: 0, round: this.beginPhase() };

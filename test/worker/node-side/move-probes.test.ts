@@ -6,7 +6,7 @@ import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { MoveProbeReporter } from '../../../src/worker/node-side/move-probes.ts';
 import type { NodeSide } from '../../../src/worker/node-side/ports.ts';
 import type { WorkerThread } from '../../../src/worker/node-side/worker-thread.ts';
-import type { MoveTarget } from '../../../src/worker/ports.ts';
+import type { MoveProbeTarget } from '../../../src/worker/ports.ts';
 import { eventually } from '../../support/eventually.ts';
 
 const measurement = { firstEpoch: 1, lastEpoch: 1, longestMs: 0, openMs: 0, error: null };
@@ -36,7 +36,7 @@ test('a failed call of the worker is reported for the running move, and the next
     },
   };
   const failures = [refused('timedOut', 'The worker does not answer.')];
-  const probeMoves = (_id: string, targets: readonly MoveTarget[]) =>
+  const probeMoves = (_id: string, targets: readonly MoveProbeTarget[]) =>
     targets.map(({ row }) => ({ row, measurement }));
   const worker = {
     call: async (work: (calls: object) => unknown) => failures.shift() ?? work({ probeMoves }),

@@ -13,7 +13,7 @@ import { type MasterTrack, nextMaster } from '../../../src/core/topics/flows/mas
 import { GOVERNANCE_LIMITS } from '../../../src/core/topics/limits.ts';
 import type { Reading } from '../../../src/core/topics/readings.ts';
 import { ADMIN_REQUEST } from '../../../src/rocketmq/wire/codes.ts';
-import { BrokerSets } from '../../../src/worker/broker-sets.ts';
+import { BrokerSetGovernance } from '../../../src/worker/broker-sets.ts';
 import { Readings } from '../../../src/worker/sampling/readings.ts';
 import { PLAIN } from '../../brokers/rocketmq/admin-broker.ts';
 import { twoSets } from '../../brokers/rocketmq/two-sets.ts';
@@ -357,7 +357,7 @@ describe('a reading of RocketMQ', () => {
         raised.push(...alerts.map((one) => one.message)),
     });
     t.mock.method(parts.results, 'refresh', async () => undefined);
-    const sets = new BrokerSets({ ...parts, applications: () => ({ all: [], ...ownershipOf([]) }) });
+    const sets = new BrokerSetGovernance({ ...parts, applications: () => ({ all: [], ...ownershipOf([]) }) });
     await sets.tick(true);
     assert.equal(raised.length, 0);
     time.nowMs += GOVERNANCE_LIMITS.firstSampleWithinMs;

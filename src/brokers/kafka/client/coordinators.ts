@@ -1,5 +1,5 @@
 /** Finds the coordinators of consumer groups, and reads and commits the groups' offsets there. */
-import { addressOf, type KafkaClient, orThrow, type Target } from './kafka-client.ts';
+import { addressOf, type KafkaClient, orThrow, type RequestTarget } from './kafka-client.ts';
 
 /** Offsets by partition. */
 export type Offsets = ReadonlyMap<number, number>;
@@ -21,14 +21,14 @@ export async function findCoordinators(
   );
 }
 
-export const coordinatorOf = async (client: KafkaClient, group: string): Promise<Target> => ({
+export const coordinatorOf = async (client: KafkaClient, group: string): Promise<RequestTarget> => ({
   address: orThrow((await findCoordinators(client, [group])).get(group)),
 });
 
 /** Returns the committed offsets of each consumer group, by topic. */
 export async function committedOffsets(
   client: KafkaClient,
-  coordinator: Target,
+  coordinator: RequestTarget,
   groups: readonly string[],
 ): Promise<Map<string, ReadonlyMap<string, Offsets> | Error>> {
   const asked = groups.map((groupId) => ({ groupId, memberEpoch: -1, topics: null }));
@@ -58,7 +58,7 @@ export async function committedOf(client: KafkaClient, group: string, topic: str
  */
 export async function commitOffsets(
   client: KafkaClient,
-  coordinator: Target,
+  coordinator: RequestTarget,
   {
     group,
     generation = -1,

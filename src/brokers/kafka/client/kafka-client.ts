@@ -20,7 +20,7 @@ export type ClientSettings = ConnectionOptions & {
  * block the requests behind it. Such a request names a `lane`, which has its own connection, and in `waitMs` the
  * longest time for which the broker may hold the answer.
  */
-export type Target = {
+export type RequestTarget = {
   readonly address: string;
   readonly lane?: 'fetch' | 'group';
   readonly waitMs?: number;
@@ -39,9 +39,9 @@ export type Partition = {
 
 export type Metadata = {
   /** Kafka lists only the brokers that are up. */
-  readonly brokers: readonly (metadataV12.MetadataResponseBroker & Target)[];
+  readonly brokers: readonly (metadataV12.MetadataResponseBroker & RequestTarget)[];
   /** The broker that takes requests for the controller. */
-  readonly controller: Target;
+  readonly controller: RequestTarget;
   readonly topics: ReadonlyMap<string, readonly Partition[] | Error>;
 };
 
@@ -103,7 +103,7 @@ export class KafkaClient {
     this.#settings = settings;
   }
 
-  async connect({ address, lane, waitMs = 0 }: Target): Promise<Connection> {
+  async connect({ address, lane, waitMs = 0 }: RequestTarget): Promise<Connection> {
     if (this.#isClosed) throw new Error('The client is closed.');
     const key = `${address} ${lane} ${waitMs}`;
     const { connection, opened } = this.#connections.get(key) ?? this.#open(key, address, waitMs);
@@ -117,7 +117,7 @@ export class KafkaClient {
    * several topics, partitions or groups.
    */
   async ask<Values extends unknown[], Answer>(
-    target: Target,
+    target: RequestTarget,
     { api }: { readonly api: API<Values, Answer> },
     ...values: NoInfer<Values>
   ): Promise<Answer> {
@@ -139,7 +139,7 @@ export class KafkaClient {
    * Sends a request that every broker can answer. It tries one broker after the other, beginning with the one that
    * answered last.
    */
-  async askAny<Answer>(request: (target: Target) => Promise<Answer>): Promise<Answer> {
+  async askAny<Answer>(request: (target: RequestTarget) => Promise<Answer>): Promise<Answer> {
     let failure: unknown;
     for (const address of new Set([this.#lastAnswering ?? [], this.#discovered, this.#bootstrap].flat())) {
       try {

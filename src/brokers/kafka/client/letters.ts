@@ -33,10 +33,10 @@ export type Original = {
   readonly record: KafkaRecord;
 };
 
-export type Failure = { readonly reason: string; readonly attempts: number };
+export type HandlerFailure = { readonly reason: string; readonly attempts: number };
 
 /** A decoded dead letter. If the message was truncated to fit, `cutFromBytes` is the size of the original record. */
-export type Letter = Failure & { readonly original: Original; readonly cutFromBytes: number | null };
+export type Letter = HandlerFailure & { readonly original: Original; readonly cutFromBytes: number | null };
 
 export function originalOf(topic: string, queue: number, record: StoredRecord): Original {
   const { offset, wallMs: bornWallMs, headers } = record;
@@ -45,7 +45,11 @@ export function originalOf(topic: string, queue: number, record: StoredRecord): 
 }
 
 /** Builds the record of a dead letter or, without `failure`, the record of a resent message. */
-export function encodeLetter(original: Original, failure?: Failure, cutFromBytes?: number): KafkaRecord {
+export function encodeLetter(
+  original: Original,
+  failure?: HandlerFailure,
+  cutFromBytes?: number,
+): KafkaRecord {
   const { key, value, headers } = original.record;
   const own = headers.at(-1)?.[0] === ID_HEADER ? headers.slice(0, -1) : headers;
   const added = textHeaders({

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { EXTERNAL_LIMITS } from '../../port.ts';
-import type { Partition, Target } from '../client/kafka-client.ts';
+import type { Partition, RequestTarget } from '../client/kafka-client.ts';
 
 /**
  * Polls until the brokers have applied a change, because Kafka's controller acknowledges it before they do. `change`
@@ -18,7 +18,7 @@ export async function untilApplied(change: string, isApplied: () => Promise<bool
  * Returns the leaders of these partitions. Checking a change at these brokers is enough: only leaders take writes, and
  * under KRaft a future leader learns of the change before it learns of its election.
  */
-export function leadersOf(partitions: readonly Partition[]): Target[] {
+export function leadersOf(partitions: readonly Partition[]): RequestTarget[] {
   const addresses = new Set(partitions.flatMap(({ leader }) => leader ?? []));
   return [...addresses].map((address) => ({ address }));
 }

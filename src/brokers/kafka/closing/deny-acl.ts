@@ -5,7 +5,7 @@
 
 import { KEPT_CLOSINGS_LEVEL } from '../../../core/state/tier/kafka-notes.ts';
 import type { AtPlace } from '../access.ts';
-import { type KafkaClient, KafkaError, orThrow, type Target } from '../client/kafka-client.ts';
+import { type KafkaClient, KafkaError, orThrow, type RequestTarget } from '../client/kafka-client.ts';
 import type { Notes } from '../notes.ts';
 import { leadersOf, untilApplied } from './applied.ts';
 
@@ -40,7 +40,11 @@ const denialOf = ({ library }: KafkaClient, topic: string, principal: string) =>
 /** Kafka reports a client's own rights on a resource with one bit for each operation. */
 const allows = (rights: number, operation: number): boolean => (rights & (1 << operation)) !== 0;
 
-async function aclsAt(client: KafkaClient, broker: Target, topic: string): Promise<TopicAcls | KafkaError> {
+async function aclsAt(
+  client: KafkaClient,
+  broker: RequestTarget,
+  topic: string,
+): Promise<TopicAcls | KafkaError> {
   const { describeAclsV3, ResourceTypes, ResourcePatternTypes, AclOperations, AclPermissionTypes } =
     client.library;
   const answer = await client.ask(broker, describeAclsV3, {

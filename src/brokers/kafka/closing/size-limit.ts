@@ -13,7 +13,7 @@ import { KAFKA_CLOSING_LEVEL, type KafkaNote } from '../../../core/state/tier/ka
 import { EXTERNAL_LIMITS } from '../../port.ts';
 import type { AtPlace } from '../access.ts';
 import { changeSettings, readSettings } from '../admin.ts';
-import { isKafkaError, orThrow, type Target } from '../client/kafka-client.ts';
+import { isKafkaError, orThrow, type RequestTarget } from '../client/kafka-client.ts';
 import { produce } from '../client/partitions.ts';
 import { PROBE_HEADER, textHeaders } from '../client/records.ts';
 import type { Notes } from '../notes.ts';
@@ -37,7 +37,10 @@ type SizeLimit = {
   readonly effectiveBytes: number;
 };
 
-export async function readLimit({ client, place: { topic } }: AtPlace, broker?: Target): Promise<SizeLimit> {
+export async function readLimit(
+  { client, place: { topic } }: AtPlace,
+  broker?: RequestTarget,
+): Promise<SizeLimit> {
   const settings = orThrow((await readSettings(client, [topic], Object.values(NAMES), broker)).get(topic));
   const ownValue = (name: string): string | null => {
     const { value, isInherited } = orThrow(settings.get(name));

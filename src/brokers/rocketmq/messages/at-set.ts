@@ -36,7 +36,7 @@ export async function atSet<Value>(
   });
 }
 
-export type Reading = 'push' | 'pop' | 'orderlyPop' | 'pushOrPop' | 'unknown';
+export type ConsumeMode = 'push' | 'pop' | 'orderlyPop' | 'pushOrPop' | 'unknown';
 
 /**
  * Finds out whether a consumer group reads by push or by POP. A broker does not list the clients of a separate proxy as
@@ -46,7 +46,7 @@ export type Reading = 'push' | 'pop' | 'orderlyPop' | 'pushOrPop' | 'unknown';
 export async function readingOf(
   { broker, place, facts, tables }: AtSet,
   consumerGroup: string,
-): Promise<Result<Reading>> {
+): Promise<Result<ConsumeMode>> {
   const [members, read] = await Promise.all([readMembers(broker, consumerGroup), tables()]);
   if (!members.ok) return members;
   if (!read.ok) return read;

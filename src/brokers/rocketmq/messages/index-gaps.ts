@@ -5,7 +5,7 @@
 
 import { accepted, type Result } from '../../../core/primitives/refusal.ts';
 import { GOVERNANCE_LIMITS } from '../../../core/topics/limits.ts';
-import type { Step } from '../../../core/topics/messages/steps.ts';
+import type { SearchStep } from '../../../core/topics/messages/steps.ts';
 import { ADMIN_REQUEST } from '../../../rocketmq/wire/codes.ts';
 import { askForEach, readExtents } from '../requests.ts';
 import { readIndex, readQueue } from '../stored-messages.ts';
@@ -25,7 +25,10 @@ async function isUnindexed(
 }
 
 /** Tests the first and the middle message that the topic's longest queue has in the step's range of time. */
-export async function hasIndexGap(at: AtSet, { fromWallMs, untilWallMs }: Step): Promise<Result<boolean>> {
+export async function hasIndexGap(
+  at: AtSet,
+  { fromWallMs, untilWallMs }: SearchStep,
+): Promise<Result<boolean>> {
   const { broker, place } = at;
   const extents = await readExtents(broker, place.topic);
   if (!extents.ok) return extents;

@@ -4,7 +4,11 @@
  * retry topic, and at last in its dead-letter topic. The newest copy therefore says where the message is.
  */
 
-import { type Delivery, type MessageLife, SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
+import {
+  type DeliveryStatus,
+  type MessageLife,
+  SEARCH_LIMITS,
+} from '../../../core/primitives/message-life.ts';
 import { NO_OFFSETS, nextOutside } from '../../../core/primitives/offset-sets.ts';
 import { accepted, type Result } from '../../../core/primitives/refusal.ts';
 import {
@@ -13,7 +17,7 @@ import {
   RETRY_PREFIX,
   TRACE_TOPIC,
 } from '../../../core/state/rocketmq/topic-queries.ts';
-import { delivery, type Fate, fateAtMaster } from '../../../core/topics/messages/fates.ts';
+import { delivery, fateAtMaster, type MessageFate } from '../../../core/topics/messages/fates.ts';
 import type { AdminConnection } from '../../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST } from '../../../rocketmq/wire/codes.ts';
 import { consumeStatsSchema, groupListSchema } from '../../../rocketmq/wire/messages/admin.ts';
@@ -22,7 +26,7 @@ import type { StoredMessage } from '../../../rocketmq/wire/messages/stored.ts';
 import { SCHEDULE_TOPIC } from '../old-queues.ts';
 import { askForEach, readMembers, SYSTEM_GROUP } from '../requests.ts';
 import { contentOf, idOf, readIndex, uniqueKeyOf } from '../stored-messages.ts';
-import { type AtSet, type Reading, readingOf } from './at-set.ts';
+import { type AtSet, type ConsumeMode, readingOf } from './at-set.ts';
 import { type TracedCall, type Traces, tracesOf } from './traces.ts';
 
 async function copiesOf(
@@ -60,7 +64,7 @@ async function progressOf(
   broker: AdminConnection,
   consumerGroup: string,
   { topic, queue, queueOffset }: StoredMessage,
-): Promise<Result<Delivery['state']>> {
+): Promise<Result<DeliveryStatus['state']>> {
   const stats = await broker.read(consumeStatsSchema, {
     code: ADMIN_REQUEST.getConsumeStats,
     fields: { consumerGroup, topic },
@@ -76,7 +80,7 @@ async function progressOf(
   return accepted(pullOffset > queueOffset ? 'held' : 'waiting');
 }
 
-const NOTES: Partial<Record<Delivery['state'], string>> = {
+const NOTES: Partial<Record<DeliveryStatus['state'], string>> = {
   acknowledged: "The group's offset has passed it. A tag filter or a later start would look the same.",
   held: 'A member has fetched it, and may have handled it: the offset follows the oldest open message.',
   unknown: 'The broker does not say whether this group has fetched it.',
@@ -89,7 +93,7 @@ const FETCHED =
  * The notes for states that a POP consumer's offset cannot prove. POP advances the offset when a message is fetched.
  * Ordered POP advances it only when the message is acknowledged.
  */
-const POP_NOTES: Partial<Record<Reading, typeof NOTES>> = {
+const POP_NOTES: Partial<Record<ConsumeMode, typeof NOTES>> = {
   pop: { acknowledged: FETCHED },
   pushOrPop: { acknowledged: FETCHED },
   orderlyPop: { waiting: 'It is not acknowledged. The broker does not say whether a member holds it.' },
@@ -105,7 +109,7 @@ async function deliveryOf(
   at: AtSet,
   consumerGroup: string,
   { message, scheduled, calls }: Known,
-): Promise<Result<Delivery>> {
+): Promise<Result<DeliveryStatus>> {
   const { broker, facts, place } = at;
   const reading = await readingOf(at, consumerGroup);
   if (!reading.ok) return reading;
@@ -166,7 +170,7 @@ async function deliveriesOf(
   at: AtSet,
   message: StoredMessage,
   { calls }: Traces,
-): Promise<Result<Delivery[]>> {
+): Promise<Result<DeliveryStatus[]>> {
   const { broker, facts, place } = at;
   const readers = await broker.read(groupListSchema, {
     code: ADMIN_REQUEST.getGroupsOfTopic,
@@ -199,7 +203,10 @@ async function epochsOf(
   ];
 }
 
-const DELAYED: Fate = { fate: 'delayed', fateText: 'It is delayed, and has not joined its queue yet.' };
+const DELAYED: MessageFate = {
+  fate: 'delayed',
+  fateText: 'It is delayed, and has not joined its queue yet.',
+};
 
 /**
  * Describes a message and its deliveries. A message that is stored under another topic than the one searched is treated

@@ -10,7 +10,7 @@ import { ADMIN_REQUEST } from '../../../rocketmq/wire/codes.ts';
 import type { StoredMessage } from '../../../rocketmq/wire/messages/stored.ts';
 import type { BrokerHost } from '../../host.ts';
 import type { SearchPace } from '../../search-pace.ts';
-import { type Look, type Looked, NOTHING, type Searcher, shareOf } from '../../search-step.ts';
+import { type Looked, NOTHING, type Searcher, type SearchLookup, shareOf } from '../../search-step.ts';
 import { SCHEDULE_TOPIC } from '../old-queues.ts';
 import { askForEach, readExtents } from '../requests.ts';
 import {
@@ -48,7 +48,7 @@ const hasIdOrKey = (wanted: Wanted, message: StoredMessage): boolean =>
     isWanted(wanted, { id, keys: keysOf(message), properties: '' }),
   );
 
-async function lookInIndex(at: AtSet, { step, wanted }: Look, text: string): Promise<Result<Looked>> {
+async function lookInIndex(at: AtSet, { step, wanted }: SearchLookup, text: string): Promise<Result<Looked>> {
   const { broker, place } = at;
   const read = (topic: string) => readIndex(broker, topic, text, step.fromWallMs, step.untilWallMs);
   const [queued, ...aside] = await Promise.all([
@@ -98,7 +98,7 @@ async function lookInIndex(at: AtSet, { step, wanted }: Look, text: string): Pro
 /** Leaves out the scanned messages that the lookup in the index lists, so that none is listed twice. */
 async function withoutIndexed(
   { broker, place }: AtSet,
-  { step, wanted }: Look,
+  { step, wanted }: SearchLookup,
   found: readonly StoredMessage[],
   notes: Set<string>,
 ): Promise<Result<readonly StoredMessage[]>> {
@@ -134,7 +134,7 @@ function isWantedInQueue(wanted: Wanted, message: StoredMessage, notes: Set<stri
 }
 
 /** Scans one queue from the cursor on, until `limit` messages are found or half of the request's time is used. */
-async function lookInQueues(at: AtSet, pace: SearchPace, look: Look): Promise<Result<Looked>> {
+async function lookInQueues(at: AtSet, pace: SearchPace, look: SearchLookup): Promise<Result<Looked>> {
   const { step, wanted, at: cursor, limit } = look;
   const {
     broker,
@@ -193,7 +193,7 @@ async function lookInQueues(at: AtSet, pace: SearchPace, look: Look): Promise<Re
 }
 
 /** Scans the queues, unless the index has already answered the search. */
-async function lookInRange(at: AtSet, pace: SearchPace, look: Look): Promise<Result<Looked>> {
+async function lookInRange(at: AtSet, pace: SearchPace, look: SearchLookup): Promise<Result<Looked>> {
   const { step, wanted, at: cursor } = look;
   const isScan = cursor !== null || wanted === null || wanted.traceId !== null || wanted.inBodies;
   const needsScan = isScan ? accepted(true) : await hasIndexGap(at, step);

@@ -1,5 +1,5 @@
 /** Reads what RocketMQ's clients have written about a message into the trace topic, if they have tracing switched on. */
-import type { Delivery } from '../../../core/primitives/message-life.ts';
+import type { DeliveryStatus } from '../../../core/primitives/message-life.ts';
 import type { StoredMessage } from '../../../rocketmq/wire/messages/stored.ts';
 
 /** One call of a group's listener. `outcome` is null while the call has not ended. */
@@ -7,7 +7,7 @@ export type TracedCall = {
   readonly consumerGroup: string;
   readonly wallMs: number;
   readonly host: string;
-  readonly outcome: 'succeeded' | Pick<Delivery, 'reason'> | null;
+  readonly outcome: 'succeeded' | Pick<DeliveryStatus, 'reason'> | null;
 };
 
 export type Traces = { readonly producerGroup: string | null; readonly calls: readonly TracedCall[] };

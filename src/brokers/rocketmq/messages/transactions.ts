@@ -5,7 +5,7 @@
  */
 import { SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
 import { accepted, type Result } from '../../../core/primitives/refusal.ts';
-import type { Fate } from '../../../core/topics/messages/fates.ts';
+import type { MessageFate } from '../../../core/topics/messages/fates.ts';
 import { ADMIN_REQUEST } from '../../../rocketmq/wire/codes.ts';
 import type { StoredMessage } from '../../../rocketmq/wire/messages/stored.ts';
 import { readIndex, readQueue, uniqueKeyOf } from '../stored-messages.ts';
@@ -41,7 +41,7 @@ const FATES = {
     fateText:
       'Its transaction was rolled back, or the broker gave it up after its last check. No consumer gets it.',
   },
-} as const satisfies Record<string, Fate>;
+} as const satisfies Record<string, MessageFate>;
 
 async function copiesIn(
   { broker }: AtSet,
@@ -52,7 +52,7 @@ async function copiesIn(
   return found.ok ? accepted(found.value.filter((one) => uniqueKeyOf(one) === uniqueKeyOf(half))) : found;
 }
 
-async function fateUnlessCommitted(at: AtSet, half: StoredMessage): Promise<Result<Fate>> {
+async function fateUnlessCommitted(at: AtSet, half: StoredMessage): Promise<Result<MessageFate>> {
   // Read the checker's offset before the half messages. In the other order, a transaction check in between could add a
   // copy that is missed here.
   const tables = await at.tables();
@@ -85,7 +85,7 @@ async function fateUnlessCommitted(at: AtSet, half: StoredMessage): Promise<Resu
  * Returns the state of a transaction, or null if it is committed. The op topic does not distinguish a commit from a
  * rollback, so the last step looks for the message in its real topic.
  */
-export async function transactionFate(at: AtSet, half: StoredMessage): Promise<Result<Fate | null>> {
+export async function transactionFate(at: AtSet, half: StoredMessage): Promise<Result<MessageFate | null>> {
   const fate = await fateUnlessCommitted(at, half);
   const committed = await copiesIn(at, at.place.topic, half);
   if (!committed.ok) return committed;

@@ -18,10 +18,10 @@ import {
   SEAL_SCRIPT,
 } from '../../../core/streams/queue-changes.ts';
 import { allOf, integerReply, type MasterSession, script, textReply } from '../master-session.ts';
-import { type ChangingTopic, type QueueSurvey, type Survey, streamKeysOn } from './survey.ts';
+import { type ChangingTopic, type QueueSurvey, streamKeysOn, type TopicSurvey } from './survey.ts';
 
 /** The pollux installation's id and the Raft log index of the change for which a script runs. */
-export type Revision = { readonly tierId: string; readonly index: number };
+export type ChangeRevision = { readonly tierId: string; readonly index: number };
 
 type Call = {
   readonly source: string;
@@ -32,7 +32,7 @@ type Call = {
 const run = (
   session: MasterSession,
   topic: Topic,
-  { tierId, index }: Revision,
+  { tierId, index }: ChangeRevision,
   { source, keys, values = [] }: Call,
 ) =>
   session.ask(
@@ -44,7 +44,7 @@ const run = (
 export async function isSealed(
   session: MasterSession,
   topic: Topic,
-  { tierId, index }: Revision,
+  { tierId, index }: ChangeRevision,
 ): Promise<Result<boolean>> {
   const fence = await session.ask(
     ['HMGET', routeFenceKey(topic.cluster, topic.name), 'tier', 'index'],
@@ -66,7 +66,7 @@ export async function confirm(session: MasterSession): Promise<Result<unknown>> 
 export async function seal(
   session: MasterSession,
   topic: Topic,
-  revision: Revision,
+  revision: ChangeRevision,
   { isCut }: { readonly isCut: boolean },
 ): Promise<Result<unknown>> {
   const keys = isCut ? streamKeysOn(topic, session.group.key).flatMap((key) => [key, cutKey(key)]) : [];
@@ -78,7 +78,7 @@ export async function seal(
  * The queues in which a consumer group may now read messages written after the change (beyond the cut), because it
  * has finished the old queues of every key that now maps there.
  */
-function passableCuts(topic: ChangingTopic, { queues }: Survey, consumerGroup: string): QueueSurvey[] {
+function passableCuts(topic: ChangingTopic, { queues }: TopicSurvey, consumerGroup: string): QueueSurvey[] {
   // A producer of a strict topic counts only the queues of its own IDC, so any two queues may share a key.
   const classOf = (side: 'from' | 'to', queue: QueueSurvey): number | null =>
     topic.near === 'strict' ? 0 : keyClassOf(topic.change, side, queue);
@@ -96,8 +96,8 @@ function passableCuts(topic: ChangingTopic, { queues }: Survey, consumerGroup: s
 
 export const passCuts = (
   topic: ChangingTopic,
-  survey: Survey,
-  revision: Revision,
+  survey: TopicSurvey,
+  revision: ChangeRevision,
 ): Promise<Result<unknown>> =>
   allOf(
     survey.consumerGroups.flatMap((name) => {
@@ -117,7 +117,7 @@ const cutKeysOn = (topic: Topic, group: GroupKey): string[] => streamKeysOn(topi
 export const clearCuts = (
   session: MasterSession,
   topic: Topic,
-  revision: Revision,
+  revision: ChangeRevision,
 ): Promise<Result<unknown>> =>
   run(session, topic, revision, { source: CLEAR_CUTS_SCRIPT, keys: cutKeysOn(topic, session.group.key) });
 

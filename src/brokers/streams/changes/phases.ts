@@ -7,14 +7,14 @@ import { z } from 'zod';
 import { unreachable } from '../../../core/primitives/assert.ts';
 import { countsOn } from '../../../core/primitives/queue-counts.ts';
 import { accepted, type Result } from '../../../core/primitives/refusal.ts';
-import { type NextPhase, needsCut } from '../../../core/state/tier/topic-changes.ts';
+import { type NextTopicChangePhase, needsCut } from '../../../core/state/tier/topic-changes.ts';
 import { HIGHEST_ENTRY_ID } from '../../../core/streams/entry-ids.ts';
 import { TRIM_SCRIPT } from '../../../core/streams/trimming.ts';
 import { consumerGroupsOn } from '../catalog.ts';
 import { allOf, type MasterSession, script, textReply } from '../master-session.ts';
-import { clearCuts, confirm, passCuts, type Revision, seal } from './cuts.ts';
+import { type ChangeRevision, clearCuts, confirm, passCuts, seal } from './cuts.ts';
 import { transferDelayed } from './delayed-transfer.ts';
-import type { Master } from './survey.ts';
+import type { SurveyedMaster } from './survey.ts';
 import {
   type ChangingTopic,
   lacksReaders,
@@ -22,14 +22,14 @@ import {
   obstaclesOf,
   type QueueSurvey,
   type SessionOf,
-  type Survey,
   streamKeysOn,
   surveyOf,
+  type TopicSurvey,
 } from './survey.ts';
 
-export type Step = {
+export type PhaseContext = {
   readonly topic: ChangingTopic;
-  readonly revision: Revision;
+  readonly revision: ChangeRevision;
   readonly declaredGroups: readonly string[];
   readonly sessionOf: SessionOf;
   /** True once no producer with the old route can still write without the master checking its route's version. */
@@ -39,11 +39,11 @@ export type Step = {
 };
 
 /** The next phase; null if the current one is not finished. */
-type Progress = Promise<Result<NextPhase | null>>;
+type Progress = Promise<Result<NextTopicChangePhase | null>>;
 
 /** Creates consumer groups at the first entry of these Streams, whatever `startFrom` their code sets. */
 export async function createGroups(
-  { session, streams }: Master,
+  { session, streams }: SurveyedMaster,
   keys: readonly string[],
   names: readonly string[],
 ): Promise<Result<unknown>> {
@@ -58,7 +58,7 @@ export async function createGroups(
 }
 
 /** Creates the existing consumer groups on the new queues. */
-async function prepare({ topic, sessionOf }: Step): Progress {
+async function prepare({ topic, sessionOf }: PhaseContext): Progress {
   const masters = await mastersOf(topic, sessionOf);
   if (!masters.ok) return masters;
   const names = consumerGroupsOn(masters.value.flatMap(({ streams }) => streams));
@@ -77,7 +77,7 @@ async function prepare({ topic, sessionOf }: Step): Progress {
  * blocked during this phase. So if any master fails, the change returns to `preparing` at once, and they write to
  * the old queues again.
  */
-async function sealAll({ topic, revision, sessionOf }: Step): Progress {
+async function sealAll({ topic, revision, sessionOf }: PhaseContext): Progress {
   const sealed = await allOf(
     topic.queues.map(async ({ group }) => {
       const session = await sessionOf(group);
@@ -90,8 +90,8 @@ async function sealAll({ topic, revision, sessionOf }: Step): Progress {
 const sessionsOf = (queues: readonly QueueSurvey[]): MasterSession[] => [
   ...new Set(queues.map(({ session }) => session)),
 ];
-const retiringOf = ({ queues }: Survey): QueueSurvey[] => queues.filter(({ isRetiring }) => isRetiring);
-const isHeldUp = (survey: Survey): boolean =>
+const retiringOf = ({ queues }: TopicSurvey): QueueSurvey[] => queues.filter(({ isRetiring }) => isRetiring);
+const isHeldUp = (survey: TopicSurvey): boolean =>
   lacksReaders(survey) ||
   survey.withDeadLetters.length > 0 ||
   retiringOf(survey).some(({ unfinished }) => unfinished.length > 0);
@@ -100,7 +100,7 @@ const isHeldUp = (survey: Survey): boolean =>
  * Empties the queues that the change removes. It first makes their masters refuse writes that use the old route,
  * and reads the queues again last, so no message can arrive unnoticed.
  */
-async function retire(step: Step, before: Survey): Progress {
+async function retire(step: PhaseContext, before: TopicSurvey): Progress {
   const { topic, revision, declaredGroups, sessionOf } = step;
   const retiring = retiringOf(before);
   const emptied = await allOf(
@@ -123,7 +123,7 @@ async function retire(step: Step, before: Survey): Progress {
   return confirmed.ok ? accepted('finished') : confirmed;
 }
 
-async function drain(step: Step): Progress {
+async function drain(step: PhaseContext): Progress {
   const { topic, revision } = step;
   const found = await surveyOf(topic, step.declaredGroups, step.sessionOf);
   if (!found.ok) return found;
@@ -145,7 +145,7 @@ async function drain(step: Step): Progress {
   return step.haveProducersChangedOver && !isHeldUp(survey) ? retire(step, survey) : accepted(null);
 }
 
-export function workOn(step: Step): Progress {
+export function workOn(step: PhaseContext): Progress {
   const { phase } = step.topic.change;
   switch (phase) {
     case 'preparing':

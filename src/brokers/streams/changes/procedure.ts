@@ -4,18 +4,18 @@ import type { GroupKey } from '../../../core/primitives/identifiers.ts';
 import { sum } from '../../../core/primitives/lists.ts';
 import type { Result } from '../../../core/primitives/refusal.ts';
 import { accepted, refused } from '../../../core/primitives/refusal.ts';
-import type { ChangeView } from '../../../core/state/topic-view.ts';
-import type { Procedure, Round } from '../../port.ts';
+import type { QueueChangeView } from '../../../core/state/topic-view.ts';
+import type { ChangeRound, Procedure } from '../../port.ts';
 import type { Catalog } from '../catalog.ts';
 import type { MaintenanceTiming } from '../limits.ts';
 import { STREAM_LIMITS } from '../limits.ts';
-import type { AccessPorts, AccessSettings } from '../master-session.ts';
+import type { AccessPorts, MasterAccessSettings } from '../master-session.ts';
 import { MasterSession } from '../master-session.ts';
 import { workOn } from './phases.ts';
 import type { ChangingTopic } from './survey.ts';
 
 type Ports = AccessPorts & {
-  readonly settings: AccessSettings;
+  readonly settings: MasterAccessSettings;
   readonly timing: MaintenanceTiming;
   readonly catalog: Catalog;
 };
@@ -28,7 +28,7 @@ export class StreamsProcedure implements Procedure {
     this.#ports = ports;
   }
 
-  beginPhase({ key }: ChangeView): (phaseAgeMs: number) => Promise<Result<Round>> {
+  beginPhase({ key }: QueueChangeView): (phaseAgeMs: number) => Promise<Result<ChangeRound>> {
     return async (phaseAgeMs) => {
       const topic = this.#ports.nodeApi.state().topics.get(key);
       const { change } = topic ?? {};
@@ -44,7 +44,7 @@ export class StreamsProcedure implements Procedure {
     this.#sessions.clear();
   }
 
-  async #round(topic: ChangingTopic, phaseAgeMs: number): Promise<Result<Round>> {
+  async #round(topic: ChangingTopic, phaseAgeMs: number): Promise<Result<ChangeRound>> {
     const { nodeApi, clock, timing, catalog } = this.#ports;
     const { cluster, name, queues } = topic;
     const { sinceIndex } = topic.change;

@@ -25,7 +25,7 @@ import { openMaster } from '../sample.ts';
 import { placeholderTopic } from '../undeclared.ts';
 import { isSealed, seal } from './cuts.ts';
 import { createGroups } from './phases.ts';
-import type { Master, SessionOf } from './survey.ts';
+import type { SessionOf, SurveyedMaster } from './survey.ts';
 import { mastersOf, obstaclesOf, streamKeysOn, surveyOf } from './survey.ts';
 
 const SCANNED_AT_ONCE = 1_000;
@@ -49,7 +49,7 @@ async function hasDelayed(session: MasterSession, { cluster, name }: Topic): Pro
  * Refuses if a consumer group reads the Streams without being declared with the topic, because the move would leave
  * that group behind.
  */
-function checkDeclared({ cluster, topic, readers }: Side, masters: readonly Master[]): Result<null> {
+function checkDeclared({ cluster, topic, readers }: Side, masters: readonly SurveyedMaster[]): Result<null> {
   const name = consumerGroupsOn(masters.flatMap(({ streams }) => streams)).find(
     (one) => !readers.includes(one),
   );
@@ -73,7 +73,7 @@ const topicOf = ({ cluster, topic, queues }: Side): Topic => ({
 async function atMasters<Value>(
   { node, brokers }: BrokerHost,
   side: Side,
-  work: (masters: Master[], sessionOf: SessionOf, tierId: string) => Promise<Result<Value>>,
+  work: (masters: SurveyedMaster[], sessionOf: SessionOf, tierId: string) => Promise<Result<Value>>,
 ): Promise<Result<Value>> {
   const sessions = new Map<GroupKey, MasterSession>();
   let tierId = '';

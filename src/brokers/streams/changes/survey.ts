@@ -26,7 +26,7 @@ import { allOf, type MasterSession, script, textReply } from '../master-session.
 
 export type ChangingTopic = Topic & { readonly change: QueueChange };
 export type SessionOf = (key: GroupKey) => Promise<Result<MasterSession>>;
-export type Master = { readonly session: MasterSession; readonly streams: readonly FoundStream[] };
+export type SurveyedMaster = { readonly session: MasterSession; readonly streams: readonly FoundStream[] };
 
 export type QueueSurvey = {
   readonly session: MasterSession;
@@ -45,14 +45,14 @@ export type QueueSurvey = {
   readonly cut: { readonly unfinished: readonly string[]; readonly passed: readonly string[] } | null;
 };
 
-export type Survey = {
+export type TopicSurvey = {
   readonly consumerGroups: readonly string[];
   readonly queues: readonly QueueSurvey[];
   /** The consumer groups that have dead letters on a broker group that the topic leaves. */
   readonly withDeadLetters: readonly string[];
 };
 
-export const mastersOf = (topic: Topic, sessionOf: SessionOf): Promise<Result<Master[]>> =>
+export const mastersOf = (topic: Topic, sessionOf: SessionOf): Promise<Result<SurveyedMaster[]>> =>
   allOf(
     topic.queues.map(async ({ group }) => {
       const session = await sessionOf(group);
@@ -70,7 +70,7 @@ export const streamKeysOn = (topic: Topic, group: GroupKey): string[] =>
 async function surveyQueue(
   topic: ChangingTopic,
   consumerGroups: readonly string[],
-  { session, streams }: Master,
+  { session, streams }: SurveyedMaster,
   key: string,
   queue: number,
 ): Promise<Result<QueueSurvey>> {
@@ -118,7 +118,7 @@ export async function surveyOf(
   topic: ChangingTopic,
   declared: readonly string[],
   sessionOf: SessionOf,
-): Promise<Result<Survey>> {
+): Promise<Result<TopicSurvey>> {
   const masters = await mastersOf(topic, sessionOf);
   if (!masters.ok) return masters;
   const consumerGroups = [
@@ -148,11 +148,11 @@ export async function surveyOf(
  * True if the old queues hold messages but the topic has no consumer group. Such a topic keeps its messages, and
  * their order, for its first consumer group.
  */
-export const lacksReaders = ({ consumerGroups, queues }: Survey): boolean =>
+export const lacksReaders = ({ consumerGroups, queues }: TopicSurvey): boolean =>
   consumerGroups.length === 0 && queues.some(({ length }) => length > 0);
 
 /** The reasons why the change cannot finish, worded for operators. */
-export function obstaclesOf(topic: Topic, survey: Survey): string[] {
+export function obstaclesOf(topic: Topic, survey: TopicSurvey): string[] {
   const reading = survey.consumerGroups.flatMap((name) => {
     const { length } = survey.queues.filter((one) =>
       (one.isRetiring ? one : one.cut)?.unfinished.includes(name),

@@ -13,16 +13,17 @@ export const entrySchema = z.object({
   bodyBytes: z.int(),
   fields: z.array(z.string()),
 });
-export type Entry = z.output<typeof entrySchema>;
+export type ParsedStreamEntry = z.output<typeof entrySchema>;
 
-export function bytesOf({ fields }: Entry, name: string): Buffer | null {
+export function bytesOf({ fields }: ParsedStreamEntry, name: string): Buffer | null {
   const value = fields.find((_, at) => at % 2 === 1 && fields[at - 1] === name);
   return value === undefined ? null : Buffer.from(value, 'latin1');
 }
 
-export const textOf = (entry: Entry, name: string): string | null => bytesOf(entry, name)?.toString() ?? null;
+export const textOf = (entry: ParsedStreamEntry, name: string): string | null =>
+  bytesOf(entry, name)?.toString() ?? null;
 
-export const countOf = (entry: Entry, name: string): number | null => {
+export const countOf = (entry: ParsedStreamEntry, name: string): number | null => {
   const text = textOf(entry, name) ?? '';
   return /^\d{1,15}$/.test(text) ? Number(text) : null;
 };
@@ -31,7 +32,12 @@ export const countOf = (entry: Entry, name: string): number | null => {
  * Returns the entry, with its fields truncated for display, if the search wants it, and otherwise null. It is for
  * complete messages that no script on the server has filtered.
  */
-export function wantedEntry(wanted: Wanted, queue: number, entryId: string, fields: string[]): Entry | null {
+export function wantedEntry(
+  wanted: Wanted,
+  queue: number,
+  entryId: string,
+  fields: string[],
+): ParsedStreamEntry | null {
   const whole = { queue, entryId, fields, bodyBytes: 0 };
   const [id, key, properties] = ['id', 'key', 'properties'].map((name) => textOf(whole, name) ?? '');
   const bodyIncludes = (text: string): boolean => bytesOf(whole, 'body')?.includes(text) === true;
@@ -56,7 +62,7 @@ export function partsOfDelayed(member: string): string[] {
   return parts;
 }
 
-export const contentOf = (entry: Entry) => ({
+export const contentOf = (entry: ParsedStreamEntry) => ({
   key: textOf(entry, 'key'),
   properties: textOf(entry, 'properties'),
   bodyBytes: entry.bodyBytes,

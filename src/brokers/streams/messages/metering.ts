@@ -1,7 +1,7 @@
 /** Measures what a command of a search costs its master. */
 import { z } from 'zod';
 import type { Result } from '../../../core/primitives/refusal.ts';
-import type { Command } from '../../../redis/connections.ts';
+import type { RedisCommand } from '../../../redis/connections.ts';
 import { parseInfo } from '../../../redis/info-report.ts';
 import type { Metered, SearchPace } from '../../search-pace.ts';
 import { type MasterSession, textReply } from '../master-session.ts';
@@ -23,7 +23,7 @@ const processorMsReply = textReply
 export async function askMetered<Value>(
   session: Pick<MasterSession, 'ask'>,
   clock: Pick<SearchPace, 'nowMs'>,
-  command: Command,
+  command: RedisCommand,
   reply: z.ZodType<Value>,
 ): Promise<Metered<Result<Value>>> {
   const startedMs = clock.nowMs();

@@ -1,6 +1,6 @@
 /** Reads one topic at one Redis master for a search: its entries, and what its consumer groups have done with one. */
 import { z } from 'zod';
-import { type Delivery, SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
+import { type DeliveryStatus, SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
 import { accepted, type Result } from '../../../core/primitives/refusal.ts';
 import { SETTLED_LETTERS_KEPT } from '../../../core/streams/dead-letters.ts';
 import { delayedKeys } from '../../../core/streams/delayed.ts';
@@ -18,13 +18,20 @@ import { OWNER_CONSUMER } from '../../../core/streams/ownership-scripts.ts';
 import { SCAN_DELAYED_SCRIPT, SCAN_SCRIPT, TAIL_SCRIPT } from '../../../core/streams/search-scripts.ts';
 import { delivery, deliveryOnStreams, type StreamEvidence } from '../../../core/topics/messages/fates.ts';
 import { type Wanted, wantedOf } from '../../../core/topics/messages/steps.ts';
-import type { Command } from '../../../redis/connections.ts';
+import type { RedisCommand } from '../../../redis/connections.ts';
 import type { PlaceFacts, StreamsTask } from '../../host.ts';
 import type { SearchPace } from '../../search-pace.ts';
 import { consumerGroupsOn, type FoundStream, findStreams } from '../catalog.ts';
 import { allOf, integerReply, script, textReply, wallMsOf } from '../master-session.ts';
 import type { OpenMaster } from '../sample.ts';
-import { countOf, type Entry, idOfDelayed, partsOfDelayed, textOf, wantedEntry } from './entries.ts';
+import {
+  countOf,
+  idOfDelayed,
+  type ParsedStreamEntry,
+  partsOfDelayed,
+  textOf,
+  wantedEntry,
+} from './entries.ts';
 import { askMetered } from './metering.ts';
 
 const scanReply = z.tuple([
@@ -52,10 +59,10 @@ type Scan = {
  * The result of one scan over several keys. An entry's `queue` is the index of its key in that list. `finished` keys
  * were read completely, and the next key continues after the id `last`.
  */
-type Scanned = { readonly finished: number; readonly last: string; readonly entries: Entry[] };
+type Scanned = { readonly finished: number; readonly last: string; readonly entries: ParsedStreamEntry[] };
 
 /** `score` is the due time, in microseconds of the master's clock. */
-export type DelayedEntry = Entry & { readonly score: string };
+export type DelayedEntry = ParsedStreamEntry & { readonly score: string };
 
 /**
  * A scan of delayed messages. It skips the first `seen` members that have the score `from`, because the previous scan
@@ -94,7 +101,7 @@ export class StreamReader {
     });
   }
 
-  async tail(queue: number, after: string, count: number): Promise<Result<Entry[]>> {
+  async tail(queue: number, after: string, count: number): Promise<Result<ParsedStreamEntry[]>> {
     const { cluster, name } = this.#of.topic;
     const rows = await this.#paced(
       script(TAIL_SCRIPT, [streamKey(cluster, name, queue)], [after, String(count)]),
@@ -106,7 +113,7 @@ export class StreamReader {
   }
 
   /** The entry with this id, if the queue still has it. */
-  async entryAt(queue: number, entryId: string): Promise<Result<Entry | null>> {
+  async entryAt(queue: number, entryId: string): Promise<Result<ParsedStreamEntry | null>> {
     const { cluster, name } = this.#of.topic;
     const found = await this.scan([streamKey(cluster, name, queue)], {
       from: entryId,
@@ -126,9 +133,13 @@ export class StreamReader {
   }
 
   /** The wanted dead letters of a consumer group, from a time on. Their number is bounded when they are written. */
-  async deadLetters(consumerGroup: string, wanted: Wanted, from: string): Promise<Result<Entry[]>> {
+  async deadLetters(
+    consumerGroup: string,
+    wanted: Wanted,
+    from: string,
+  ): Promise<Result<ParsedStreamEntry[]>> {
     const { cluster, name } = this.#of.topic;
-    const letters: Entry[] = [];
+    const letters: ParsedStreamEntry[] = [];
     for (let after = ''; ; ) {
       const limit = SEARCH_LIMITS.messagesPerAnswer - letters.length;
       const page = await this.scan([deadLettersKey(cluster, name, consumerGroup)], {
@@ -209,7 +220,7 @@ export class StreamReader {
     }
   }
 
-  async deliveries(entry: Entry): Promise<Result<Delivery[]>> {
+  async deliveries(entry: ParsedStreamEntry): Promise<Result<DeliveryStatus[]>> {
     const all = await this.consumerGroups();
     const streams = await this.#foundStreams();
     if (!all.ok) return all;
@@ -219,7 +230,7 @@ export class StreamReader {
     const names = all.value
       .filter((name) => (onlyFor ?? name) === name)
       .slice(0, SEARCH_LIMITS.consumerGroups);
-    const deliveries: Delivery[] = [];
+    const deliveries: DeliveryStatus[] = [];
     for (const name of names) {
       const lastDeliveredId = positions.find((one) => one.name === name)?.lastDeliveredId;
       const evidence =
@@ -240,7 +251,7 @@ export class StreamReader {
    * not missed.
    */
   async #evidence(
-    entry: Entry,
+    entry: ParsedStreamEntry,
     consumerGroup: string,
     lastDeliveredId: string,
   ): Promise<Result<StreamEvidence>> {
@@ -312,13 +323,15 @@ export class StreamReader {
     return this.#streams;
   }
 
-  #paced<Value>(command: Command, reply: z.ZodType<Value>): Promise<Result<Value>> {
+  #paced<Value>(command: RedisCommand, reply: z.ZodType<Value>): Promise<Result<Value>> {
     const { session, pace } = this.#master;
     return pace.runMetered(session.group.key, () => askMetered(session, pace, command, reply));
   }
 }
 
-export const failureOf = (letter: Entry): Pick<Delivery, 'member' | 'failures' | 'reason'> => ({
+export const failureOf = (
+  letter: ParsedStreamEntry,
+): Pick<DeliveryStatus, 'member' | 'failures' | 'reason'> => ({
   member: textOf(letter, DEAD_LETTER_FIELDS.member),
   failures: countOf(letter, DEAD_LETTER_FIELDS.attempts),
   reason: textOf(letter, DEAD_LETTER_FIELDS.reason),

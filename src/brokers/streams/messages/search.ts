@@ -7,26 +7,30 @@ import {
   groupName,
   nodeName,
 } from '../../../core/primitives/identifiers.ts';
-import { type Delivery, type MessageLife, SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
+import {
+  type DeliveryStatus,
+  type MessageLife,
+  SEARCH_LIMITS,
+} from '../../../core/primitives/message-life.ts';
 import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
 import type { TopicPlace } from '../../../core/state/topic-view.ts';
 import { COPY_SCRIPT } from '../../../core/streams/dead-letters.ts';
 import { CANCEL_SCRIPT, delayedKeys } from '../../../core/streams/delayed.ts';
 import { DEAD_LETTER_FIELDS, ONLY_FOR_FIELD, streamKey } from '../../../core/streams/keys.ts';
 import { ORIGIN_FIELD, parseOrigin } from '../../../core/streams/origin.ts';
-import { delivery, type Fate, fateAtMaster, fateInTail } from '../../../core/topics/messages/fates.ts';
+import { delivery, fateAtMaster, fateInTail, type MessageFate } from '../../../core/topics/messages/fates.ts';
 import type { Wanted } from '../../../core/topics/messages/steps.ts';
 import type { CancelOrder, Counted, ResendOrder } from '../../../core/topics/messages/views.ts';
 import type { BrokerHost, PlaceFacts, StreamsTask } from '../../host.ts';
 import { placeKey } from '../../host.ts';
 import type { SearchPace } from '../../search-pace.ts';
-import { type Look, type Looked, NOTHING, type Searcher, shareOf } from '../../search-step.ts';
+import { type Looked, NOTHING, type Searcher, type SearchLookup, shareOf } from '../../search-step.ts';
 import { countPerQueue, type QueueTail, type TailOrder } from '../../send-and-tail.ts';
 import { queueCountOn } from '../catalog.ts';
 import { allOf, integerReply, script, wallMsOf } from '../master-session.ts';
 import { openMaster } from '../sample.ts';
 import { readRows } from '../sampling/queues.ts';
-import { contentOf, countOf, type Entry, textOf } from './entries.ts';
+import { contentOf, countOf, type ParsedStreamEntry, textOf } from './entries.ts';
 import { type DelayedEntry, failureOf, type PacedMaster, StreamReader } from './reader.ts';
 import type { TailFinder } from './tails.ts';
 
@@ -40,9 +44,9 @@ type Opened = {
 
 function lifeOf(
   { place, master: { session, time } }: Opened,
-  entry: Entry,
-  fate: Fate | null,
-  deliveries: Delivery[],
+  entry: ParsedStreamEntry,
+  fate: MessageFate | null,
+  deliveries: DeliveryStatus[],
 ): MessageLife {
   const { group } = session;
   const onlyFor = textOf(entry, ONLY_FOR_FIELD);
@@ -74,7 +78,10 @@ function lifeOf(
   };
 }
 
-async function lookInQueues(opened: Opened, { step, wanted, at, limit }: Look): Promise<Result<Looked>> {
+async function lookInQueues(
+  opened: Opened,
+  { step, wanted, at, limit }: SearchLookup,
+): Promise<Result<Looked>> {
   const { place, master, reader, queues } = opened;
   const [first = '0', after = ''] = at?.split(' ') ?? [];
   const count = Math.max(0, Math.min(SEARCH_LIMITS.perScript.queues, queues - Number(first)));
@@ -115,7 +122,10 @@ function lifeOfDelayed(opened: Opened, entry: DelayedEntry): MessageLife {
   };
 }
 
-async function lookAtDelayed(opened: Opened, { step, wanted, at, limit }: Look): Promise<Result<Looked>> {
+async function lookAtDelayed(
+  opened: Opened,
+  { step, wanted, at, limit }: SearchLookup,
+): Promise<Result<Looked>> {
   const { place, master, reader } = opened;
   const [waitingKey, setAsideKey] = delayedKeys(place.cluster);
   const scoreAt = (wallMs: number): string => ((wallMs + master.time.offsetMs) * 1_000).toFixed(0);
@@ -148,7 +158,7 @@ async function lookAtDelayed(opened: Opened, { step, wanted, at, limit }: Look):
   });
 }
 
-const notesIfCut = ({ length }: readonly Entry[], what: string): string[] =>
+const notesIfCut = ({ length }: readonly ParsedStreamEntry[], what: string): string[] =>
   length < SEARCH_LIMITS.messagesPerAnswer
     ? []
     : [`Only the first ${length} matches among ${what} were looked at.`];
@@ -197,7 +207,7 @@ export class StreamSearch implements Searcher {
     this.#findInTail = findInTail;
   }
 
-  async look(place: TopicPlace, look: Look): Promise<Result<Looked>> {
+  async look(place: TopicPlace, look: SearchLookup): Promise<Result<Looked>> {
     const opened = await this.#open(place);
     if (!opened.ok) return opened;
     const { hasKeys } = opened.value.master.session;
@@ -321,7 +331,10 @@ export class StreamSearch implements Searcher {
     for (const master of this.#masters.values()) if (master.ok) master.value.session.close();
   }
 
-  async #inTails(opened: Opened, { step, wanted }: Look): Promise<{ lives: MessageLife[]; notes: string[] }> {
+  async #inTails(
+    opened: Opened,
+    { step, wanted }: SearchLookup,
+  ): Promise<{ lives: MessageLife[]; notes: string[] }> {
     const { cluster, topic, group } = opened.place;
     const lives: MessageLife[] = [];
     const notes: string[] = [];

@@ -7,7 +7,7 @@ import { SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
 import { commandsOfTail } from '../../../core/promotion/tail-commands.ts';
 import { queueOfKey, streamKey } from '../../../core/streams/keys.ts';
 import type { HostNode } from '../../host.ts';
-import { type Entry, idOfDelayed, partsOfDelayed, wantedEntry } from './entries.ts';
+import { idOfDelayed, type ParsedStreamEntry, partsOfDelayed, wantedEntry } from './entries.ts';
 
 export const tailQuerySchema = z.object({
   recordId: z.string(),
@@ -24,13 +24,16 @@ export const tailQuerySchema = z.object({
   fromWallMs: z.number(),
   untilWallMs: z.number(),
 });
-export type TailQuery = z.output<typeof tailQuerySchema>;
+export type UnreplicatedTailQuery = z.output<typeof tailQuerySchema>;
 
 /**
  * Searches the unreplicated writes that a node has saved from an old master. Returns null if the node does not answer,
  * or no longer has the file.
  */
-export type TailFinder = (node: NodeName, query: TailQuery) => Promise<readonly Entry[] | null>;
+export type TailFinder = (
+  node: NodeName,
+  query: UnreplicatedTailQuery,
+) => Promise<readonly ParsedStreamEntry[] | null>;
 
 const latin1 = (word: Uint8Array): string =>
   Buffer.from(word.buffer, word.byteOffset, word.length).toString('latin1');
@@ -48,7 +51,7 @@ function messageIn(words: readonly Uint8Array[]): readonly string[] {
  * A quick test of whether the file can contain a match, to avoid parsing it. For a caller who may not read bodies it
  * looks only for the id field, so that the search's duration reveals nothing about a body.
  */
-function mayHold(bytes: Buffer, wanted: TailQuery['wanted']): boolean {
+function mayHold(bytes: Buffer, wanted: UnreplicatedTailQuery['wanted']): boolean {
   if (wanted === null) return true;
   const { text, traceId, byContent } = wanted;
   if (byContent) return bytes.includes(traceId ?? text);
@@ -58,13 +61,13 @@ function mayHold(bytes: Buffer, wanted: TailQuery['wanted']): boolean {
 export async function findInOwnTail(
   node: HostNode,
   dataDirectory: string,
-  query: TailQuery,
-): Promise<Entry[] | null> {
+  query: UnreplicatedTailQuery,
+): Promise<ParsedStreamEntry[] | null> {
   const { cluster, topic, wanted, fromWallMs, untilWallMs } = query;
   const file = await node.tailFile(query.recordId);
   const bytes = file === null ? null : await readFile(join(dataDirectory, file)).catch(() => null);
   if (bytes === null) return null;
-  const found: Entry[] = [];
+  const found: ParsedStreamEntry[] = [];
   if (!bytes.includes(`{${topic}}`) || !mayHold(bytes, wanted)) return found;
   for (const words of commandsOfTail(bytes)) {
     const [key = '', entryId = '', ...fields] = messageIn(words);

@@ -18,8 +18,8 @@ import { ageOf, type MasterTime } from '../../../core/streams/master-clock.ts';
 import { hotKeyOf, hotQueues } from '../../../core/topics/hot-queues.ts';
 import { GOVERNANCE_LIMITS } from '../../../core/topics/limits.ts';
 import type {
-  Lease,
   QueuesSample,
+  SampledLease,
   SampledStream,
   SampledTopic,
   Storage,
@@ -209,8 +209,8 @@ async function storageOf(session: MasterSession, { topic, streams }: FoundTopic)
   });
 }
 
-function leasesOf({ streams }: FoundTopic, consumerGroup: string): Lease[] {
-  const leases = new Map<string, Lease>();
+function leasesOf({ streams }: FoundTopic, consumerGroup: string): SampledLease[] {
+  const leases = new Map<string, SampledLease>();
   for (const { name, session, claimant, renewals } of streams.flatMap(({ row }) => row.groups)) {
     if (name !== consumerGroup || !session) continue;
     leases.set(session, {

@@ -14,7 +14,7 @@ import type { ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { PROOF_NOTES } from '../../primitives/stored-details.ts';
 import { nextCheckpoint } from '../../promotion/checkpoint.ts';
-import type { Choice } from '../../promotion/choice.ts';
+import type { PromotionChoice } from '../../promotion/choice.ts';
 import type { ServerRead } from '../../promotion/coverage.ts';
 import { chooseEligible } from '../../promotion/eligibility.ts';
 import { planEpoch } from '../../promotion/new-epoch.ts';
@@ -212,7 +212,7 @@ function predictedLossBytes(
   context: Context,
   group: BrokerGroup,
   run: GroupRun,
-  choice: Extract<Choice, { kind: 'promote' }>,
+  choice: Extract<PromotionChoice, { kind: 'promote' }>,
 ): bigint | null {
   switch (choice.ground) {
     case 'proven':
@@ -247,7 +247,7 @@ function promote(
   group: BrokerGroup,
   phase: Fencing,
   run: GroupRun,
-  choice: Extract<Choice, { kind: 'promote' }>,
+  choice: Extract<PromotionChoice, { kind: 'promote' }>,
   reads: readonly ServerRead[],
   now: Instant,
 ): void {

@@ -13,13 +13,13 @@ import type { ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import type { RefusalCode } from '../../primitives/refusal.ts';
-import type { ProgramsRead, Receiver } from '../../promotion/programs.ts';
+import type { ProgramsRead, ReplyReceiver } from '../../promotion/programs.ts';
 import { masterOf } from '../../state/queries.ts';
 import type { BrokerGroup, Replica } from '../../state/state.ts';
 import { needsBaseline, readsPrograms } from './program-errors.ts';
 
 /** The reason why a move cannot take its next step. It becomes the refusal if the move times out. */
-export type Obstacle = { readonly code: RefusalCode; readonly why: string };
+export type MoveObstacle = { readonly code: RefusalCode; readonly why: string };
 
 /**
  * For this long a move waits for a moment at which a short pause of writes is enough. After that it accepts a longer
@@ -120,17 +120,17 @@ function catchUpMs(first: OffsetAt, newest: OffsetAt, lagBytes: bigint): number 
   return ((newest.atMs - first.atMs) * Number(lagBytes)) / Number(measuredBytes);
 }
 
-const silentMaster = (group: BrokerGroup): Obstacle => ({
+const silentMaster = (group: BrokerGroup): MoveObstacle => ({
   code: 'brokerUnreachable',
   why: `master ${group.master} has not answered`,
 });
 
-const behind = ({ to }: PlannedMove, lagBytes: bigint): Obstacle => ({
+const behind = ({ to }: PlannedMove, lagBytes: bigint): MoveObstacle => ({
   code: 'notCaughtUp',
   why: `${to} is ${lagBytes} bytes behind`,
 });
 
-function stillSending(group: BrokerGroup, [first, ...others]: readonly Receiver[]): Obstacle | null {
+function stillSending(group: BrokerGroup, [first, ...others]: readonly ReplyReceiver[]): MoveObstacle | null {
   if (first === undefined) return null;
   const more = others.length === 0 ? '' : ` and ${others.length} more`;
   return {
@@ -149,7 +149,7 @@ function obstacleToHold(
   group: BrokerGroup,
   move: PlannedMove,
   now: Instant,
-): Obstacle | null {
+): MoveObstacle | null {
   const master = currentOffset(context, group, group.master, move, now);
   const slave = currentOffset(context, group, move.to, move, now);
   if (master === null) return silentMaster(group);
@@ -176,7 +176,7 @@ function obstacleToFence(
   move: PlannedMove,
   held: OffsetAt,
   now: Instant,
-): Obstacle | null {
+): MoveObstacle | null {
   const master = must(masterOf(group), 'an active group has a master');
   const report = evidenceOf(context, group, move.to)?.answered?.report;
   if (report?.follows?.linkUp !== true || report.follows.address !== master.endpoints.replication)
@@ -198,7 +198,7 @@ export const obstacleOf = (
   group: BrokerGroup,
   move: PlannedMove,
   now: Instant,
-): Obstacle | null =>
+): MoveObstacle | null =>
   move.held === null
     ? obstacleToHold(context, group, move, now)
     : obstacleToFence(context, group, move, move.held, now);

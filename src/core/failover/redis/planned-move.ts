@@ -29,8 +29,8 @@ import {
   followsNow,
   hasDroppedOut,
   hasEnded,
+  type MoveObstacle,
   notePrograms,
-  type Obstacle,
   obstacleOf,
   progressText,
 } from './move-readiness.ts';
@@ -138,7 +138,7 @@ function reasonToGiveUp(
   group: BrokerGroup,
   move: PlannedMove,
   now: Instant,
-): Obstacle | null {
+): MoveObstacle | null {
   if (findReplica(group, move.to) === null)
     return { code: 'unknownReplica', why: `${move.to} has left the group` };
   if (hasEnded(context, group, move.to))
@@ -155,7 +155,7 @@ function reasonToGiveUp(
     };
   const limitMs = move.held === null ? HOLD_WITHIN_MS : LIMITS.catchUpMs;
   if (now.monotonicMs - (move.held?.atMs ?? move.startedMs) <= limitMs) return null;
-  const otherWork: Obstacle = { code: 'busy', why: `${group.key} is busy with another change` };
+  const otherWork: MoveObstacle = { code: 'busy', why: `${group.key} is busy with another change` };
   const { code, why } = obstacleOf(context, group, move, now) ?? otherWork;
   return { code, why: `${why} after ${limitMs} ms${move.held === null ? '' : ' of held writes'}` };
 }
@@ -310,7 +310,7 @@ export function abortMove(
   context: Context,
   group: BrokerGroup,
   run: GroupRun,
-  { code, why }: Obstacle,
+  { code, why }: MoveObstacle,
   now: Instant,
 ): void {
   const { move } = run;

@@ -18,7 +18,7 @@ import { addressesOf } from '../../state/groups/declare.ts';
 import { recordFor, releaseOrder } from '../../state/groups/release-plan.ts';
 import { asFoundOf, notGivenBack } from '../../state/groups/releases.ts';
 import { masterOf } from '../../state/queries.ts';
-import type { BrokerGroup, MetadataState, Release, Replica } from '../../state/state.ts';
+import type { BrokerGroup, GroupRelease, MetadataState, Replica } from '../../state/state.ts';
 
 /** Servers are tried for this long after the operator's request. A finished release stays visible for the same time. */
 const REQUEST_MS = 120_000;
@@ -109,7 +109,7 @@ export class RedisReleases {
     this.#runs.delete(key);
   }
 
-  #runOf({ group, requestedWallMs }: Release): Run {
+  #runOf({ group, requestedWallMs }: GroupRelease): Run {
     const known = this.#runs.get(group.key);
     if (known?.requestedWallMs === requestedWallMs) return known;
     this.#dropRun(group.key);
@@ -151,7 +151,7 @@ export class RedisReleases {
    * Asks the master which replication logins it will accept, and returns true while the release waits for that. If the
    * master does not answer, the slaves get the logins that they had before pollux managed them.
    */
-  #awaitsLogins(release: Release, task: Task, now: Instant): boolean {
+  #awaitsLogins(release: GroupRelease, task: Task, now: Instant): boolean {
     const { group, logins, givenBack } = release;
     const { key, replicas } = group;
     const server = masterOf(group);
@@ -168,7 +168,7 @@ export class RedisReleases {
     return true;
   }
 
-  #giveBack(release: Release, server: Replica, task: Task, isRequested: boolean, now: Instant): void {
+  #giveBack(release: GroupRelease, server: Replica, task: Task, isRequested: boolean, now: Instant): void {
     if (now.monotonicMs < task.dueMs) return;
     const { group } = release;
     const resultOf = ({ notes = [] }: { readonly notes?: readonly string[] | undefined }): Command => {

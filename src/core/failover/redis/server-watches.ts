@@ -1,7 +1,7 @@
 /** State of the periodic check of servers (`settings-watch.ts`). Other features use it to make a check due. */
 import { statePerReplica } from '../../leader/feature-state.ts';
 import type { Incarnation } from '../../primitives/identifiers.ts';
-import type { Finding } from '../../promotion/control.ts';
+import type { SettingDeviation } from '../../promotion/control.ts';
 import type { AccountsVersion } from '../../state/groups/accounts.ts';
 
 /** The results and schedule of the periodic checks of one server. */
@@ -26,7 +26,7 @@ export type ServerWatch = {
   /** Consecutive failures to rewrite the configuration file, and when the next attempt is allowed. */
   fileFailures: number;
   fileDueMs: number;
-  findings: readonly Finding[];
+  findings: readonly SettingDeviation[];
 };
 
 export const serverWatchesOf = statePerReplica<ServerWatch>();

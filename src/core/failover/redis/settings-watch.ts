@@ -16,7 +16,7 @@ import { commandFor } from '../../primitives/command-line.ts';
 import type { Incarnation, ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
-import type { ControlAction, Finding, ServerCheck } from '../../promotion/control.ts';
+import type { ControlAction, ServerCheck, SettingDeviation } from '../../promotion/control.ts';
 import {
   type AccountsVersion,
   accountsVersionOf,
@@ -286,7 +286,7 @@ export function serverChecked(
   }
 }
 
-const fileRepaired: Finding = {
+const fileRepaired: SettingDeviation = {
   what: 'configuration file',
   expected: 'written by pollux alone',
   found: 'written by somebody else',
@@ -298,7 +298,7 @@ const fileRepaired: Finding = {
  * The finding that somebody else has rewritten a server's file. pollux cannot repair the file of a running master,
  * because rewriting it would remove the `replicaof` line which makes the server boot fenced.
  */
-const fileFinding = (group: BrokerGroup, replica: ReplicaId): Finding => ({
+const fileFinding = (group: BrokerGroup, replica: ReplicaId): SettingDeviation => ({
   ...fileRepaired,
   found: 'written by somebody else, so that it may not boot fenced any more',
   mended: false,
@@ -308,7 +308,7 @@ const fileFinding = (group: BrokerGroup, replica: ReplicaId): Finding => ({
       : 'do not restart it until pollux has repaired its file',
 });
 
-const administratorFinding = (name: string): Finding => ({
+const administratorFinding = (name: string): SettingDeviation => ({
   what: `user ${name}`,
   expected: 'no further administrator',
   found: 'a new administrator',
@@ -316,7 +316,7 @@ const administratorFinding = (name: string): Finding => ({
   advice: `if you did not intend that: ACL DELUSER ${name}`,
 });
 
-function lineOf(group: BrokerGroup, replica: ReplicaId, finding: Finding): string {
+function lineOf(group: BrokerGroup, replica: ReplicaId, finding: SettingDeviation): string {
   const address = findReplica(group, replica)?.endpoints.client ?? '';
   const { what, expected, found, mended, advice } = finding;
   return `${replica} (${address}): ${what} is ${found}, expected ${expected}; ${mended ? 'put right; ' : ''}${advice}`;

@@ -16,7 +16,7 @@ import { MOST_BYTES } from './choose-master.ts';
 import { isCollected, startCollection } from './collection.ts';
 import { compareLogs, type LogOutline } from './compare-logs.ts';
 import { hasTakenMasterRole } from './master-role.ts';
-import { type Admission, PROPOSAL_TIMEOUT_MS, type SetContext, type SetRun } from './set-context.ts';
+import { PROPOSAL_TIMEOUT_MS, type SetContext, type SetRun, type SlaveAdmission } from './set-context.ts';
 import { hasRegisteredInEpoch } from './tell-roles.ts';
 
 /** A heartbeat that arrives within this time after a role change may have been sent before it. */
@@ -41,7 +41,13 @@ export function admitSlaves(sets: SetContext, set: BrokerSet, run: SetRun, now: 
 }
 
 /** The slave's admission. It starts anew when the master has taken its role, which changes the master's epoch file. */
-function admissionOf(sets: SetContext, set: BrokerSet, run: SetRun, { id }: Broker, now: Instant): Admission {
+function admissionOf(
+  sets: SetContext,
+  set: BrokerSet,
+  run: SetRun,
+  { id }: Broker,
+  now: Instant,
+): SlaveAdmission {
   const known = run.admissions.get(id);
   const isMasterReady = known?.isMasterReady === true || hasTakenMasterRole(sets, set);
   if (known?.isMasterReady === isMasterReady) return known;
@@ -61,7 +67,7 @@ function judgeFork(
   sets: SetContext,
   set: BrokerSet,
   slave: Broker,
-  admission: Admission,
+  admission: SlaveAdmission,
   now: Instant,
 ): void {
   const master = masterBrokerOf(set);
@@ -100,7 +106,7 @@ function outlineOf(
   sets: SetContext,
   set: BrokerSet,
   broker: Broker,
-  { collection, sinceMs }: Admission,
+  { collection, sinceMs }: SlaveAdmission,
 ): LogOutline | null {
   const answer = collection?.answers.get(broker.id);
   if (answer?.kind === 'answered' && answer.brokerName === set.name) {
@@ -127,7 +133,7 @@ function sendAddress(
   sets: SetContext,
   set: BrokerSet,
   slave: Broker,
-  admission: Admission,
+  admission: SlaveAdmission,
   now: Instant,
 ): void {
   // The plug-in fetches the address itself. A promotion closes the master's connections, and a slave then waits 5 s.

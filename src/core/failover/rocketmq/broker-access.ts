@@ -8,13 +8,13 @@
 
 import { aboutBrokerSet } from '../../alerts/subject.ts';
 import type { Context } from '../../leader/context.ts';
-import { type BrokerAnswer, hasAnswered } from '../../leader/rocketmq-port.ts';
+import { hasAnswered, type RocketmqProbeAnswer } from '../../leader/rocketmq-port.ts';
 import { durationText } from '../../primitives/figure-text.ts';
 import type { GroupKey, NodeName } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { firstNames } from '../../primitives/lists.ts';
 import type { Broker, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
-import type { Access, Obstacle, SetContext, SetRun } from './set-context.ts';
+import type { Access, BrokerProbeObstacle, SetContext, SetRun } from './set-context.ts';
 
 /** The probe timeout. It is generous, because nothing waits for the probe and a busy broker should not raise an alert. */
 const ANSWER_MS = 2_000;
@@ -39,7 +39,7 @@ export const hasUnaskableBrokers = ({ alerts }: Context, set: GroupKey): boolean
   ACCESS_CAUSES.some((cause) => alerts.find(cause, aboutBrokerSet(set)) !== null);
 
 /** Why this broker cannot be probed, once enough checks have failed for an alert; otherwise null. */
-export function knownObstacle({ access }: SetRun, id: number): Obstacle | null {
+export function knownObstacle({ access }: SetRun, id: number): BrokerProbeObstacle | null {
   const { failures = 0, obstacle = null } = access.get(id) ?? {};
   return failures >= FAILURES_FOR_ALERT ? obstacle : null;
 }
@@ -74,8 +74,8 @@ function nextCheckMs(
 }
 
 /** Why the probe with this answer failed; null if a broker of this set answered. */
-function obstacleOf(set: BrokerSet, answer: BrokerAnswer): Obstacle | null {
-  const unreachable = (detail: string): Obstacle => ({ cause: 'brokerUnreachable', detail });
+function obstacleOf(set: BrokerSet, answer: RocketmqProbeAnswer): BrokerProbeObstacle | null {
+  const unreachable = (detail: string): BrokerProbeObstacle => ({ cause: 'brokerUnreachable', detail });
   switch (answer.kind) {
     case 'acknowledged':
       return null;
@@ -101,7 +101,7 @@ function obstacleOf(set: BrokerSet, answer: BrokerAnswer): Obstacle | null {
   }
 }
 
-const wasSent = (answer: BrokerAnswer): boolean => answer.kind !== 'silent' || answer.waitedMs > 0;
+const wasSent = (answer: RocketmqProbeAnswer): boolean => answer.kind !== 'silent' || answer.waitedMs > 0;
 
 /** A broker that has been away may return with other settings, such as TLS. It is checked again at once. */
 function forgetAnswer(access: Access): void {
@@ -151,10 +151,10 @@ function beginCheck(sets: SetContext, set: BrokerSet, run: SetRun, broker: Broke
   access.nextMs = Number.POSITIVE_INFINITY;
   run.access.set(broker.id, access);
   const question = { address: broker.address, ask: { kind: 'probe' }, timeoutMs: ANSWER_MS } as const;
-  const answers: BrokerAnswer[] = [];
+  const answers: RocketmqProbeAnswer[] = [];
   const tryPaths = (
     [via = null, ...others]: readonly (NodeName | null)[],
-    found: Obstacle | null,
+    found: BrokerProbeObstacle | null,
     at: Instant,
   ) => {
     const isAsked = sets.asks.ask(question, via, at, (answer, then) => {
@@ -199,7 +199,7 @@ function heedFailure(sets: SetContext, set: BrokerSet, broker: Broker, access: A
   access.nextMs = now.monotonicMs + (isDoubted ? PAUSE_MS.doubted : PAUSE_MS.hindered);
 }
 
-const REMEDIES: Readonly<Record<Obstacle['cause'], string>> = {
+const REMEDIES: Readonly<Record<BrokerProbeObstacle['cause'], string>> = {
   brokerRefuses:
     "Give the nodes the brokers' credentials and TLS settings under 'rocketmq' in their configuration.",
   brokerUnreachable:
@@ -209,7 +209,7 @@ const REMEDIES: Readonly<Record<Obstacle['cause'], string>> = {
 function accessMessage(
   sets: SetContext,
   set: BrokerSet,
-  cause: Obstacle['cause'],
+  cause: BrokerProbeObstacle['cause'],
   hindered: readonly (readonly [number, Access])[],
 ): string {
   const named = hindered.slice(0, BROKERS_NAMED).map(([id, { address }]) => `${id} (${address})`);

@@ -7,7 +7,7 @@
 import { Relay } from '../../detection/observer-reports.ts';
 import type { Context } from '../../leader/context.ts';
 import type { BrokerSetMessage } from '../../leader/messages.ts';
-import type { BrokerAnswer, BrokerAsk } from '../../leader/rocketmq-port.ts';
+import type { BrokerAsk, RocketmqProbeAnswer } from '../../leader/rocketmq-port.ts';
 import type { NodeName } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
@@ -15,9 +15,13 @@ import { LIMITS } from '../../primitives/limits.ts';
 /** Added to the timeout, for the round trip to a relaying node and for the driver's scheduling. */
 const ANSWER_SLACK_MS = 500;
 
-export type Question = { readonly address: string; readonly ask: BrokerAsk; readonly timeoutMs: number };
+export type BrokerQuestion = {
+  readonly address: string;
+  readonly ask: BrokerAsk;
+  readonly timeoutMs: number;
+};
 type RelayedQuestion = Extract<BrokerSetMessage, { type: 'askBroker' }>;
-export type OnAnswer = (answer: BrokerAnswer, now: Instant) => void;
+export type OnAnswer = (answer: RocketmqProbeAnswer, now: Instant) => void;
 
 export class BrokerAsks {
   readonly #context: Context;
@@ -44,7 +48,7 @@ export class BrokerAsks {
    * are in flight.
    */
   ask(
-    { address, ask, timeoutMs }: Question,
+    { address, ask, timeoutMs }: BrokerQuestion,
     via: NodeName | null,
     now: Instant,
     onAnswer: OnAnswer,
@@ -72,7 +76,7 @@ export class BrokerAsks {
   }
 
   /** Handles a broker's answer to a request that this node sent, for itself or as a relay. */
-  answered(askId: number, answer: BrokerAnswer, now: Instant): void {
+  answered(askId: number, answer: RocketmqProbeAnswer, now: Instant): void {
     const relayed = this.#relay.finish(askId);
     if (relayed === null) {
       this.#take(askId)?.(answer, now);
@@ -120,7 +124,7 @@ export class BrokerAsks {
   }
 }
 
-const shortened = (answer: BrokerAnswer): BrokerAnswer =>
+const shortened = (answer: RocketmqProbeAnswer): RocketmqProbeAnswer =>
   answer.kind === 'answered' && answer.epochs !== null
     ? { ...answer, epochs: answer.epochs.slice(-LIMITS.brokerEpochsPassedOn) }
     : answer;

@@ -12,7 +12,7 @@ import type { Requester } from '../../leader/effects.ts';
 import type { BrokerRef, BrokerSetMessage } from '../../leader/messages.ts';
 import type { PlannedElections } from '../../leader/planned-elections.ts';
 import type { BrokerSetRequest } from '../../leader/requests.ts';
-import type { BrokerAnswer } from '../../leader/rocketmq-port.ts';
+import type { RocketmqProbeAnswer } from '../../leader/rocketmq-port.ts';
 import { GroupSweep } from '../../leader/rules.ts';
 import { unreachable } from '../../primitives/assert.ts';
 import type { GroupName, NodeName } from '../../primitives/identifiers.ts';
@@ -139,7 +139,7 @@ export class BrokerSets {
       this.#context.writeRates.note(set.key, address, { offset, atMs: now.monotonicMs });
   }
 
-  answered(askId: number, answer: BrokerAnswer, now: Instant): void {
+  answered(askId: number, answer: RocketmqProbeAnswer, now: Instant): void {
     const relayed = this.#sets.asks.relayedFor(askId);
     if (relayed !== null) this.#routesOnly.tellLastSign(relayed.from, relayed.address, now);
     this.#sets.asks.answered(askId, answer, now);
@@ -340,7 +340,7 @@ export class BrokerSets {
     return this.#sets.masterSilenceMs(set ?? { detectionMs: SILENCE_MS }, broker);
   }
 
-  #reportProbe(broker: BrokerRef, answer: BrokerAnswer, now: Instant): ProbeResult {
+  #reportProbe(broker: BrokerRef, answer: RocketmqProbeAnswer, now: Instant): ProbeResult {
     const sets = this.#sets;
     const { options, stalledUntilMs } = this.#context;
     const set = sets.setOf(broker.name);

@@ -5,7 +5,7 @@
  */
 
 import type { BrokerSetRequest } from '../../leader/requests.ts';
-import type { BrokerAnswer } from '../../leader/rocketmq-port.ts';
+import type { RocketmqProbeAnswer } from '../../leader/rocketmq-port.ts';
 import { MAX_EPOCH, type SiteName } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
@@ -22,7 +22,7 @@ export type AskedBroker = {
   readonly priority: number;
   /** Whether the broker's heartbeats show that it runs as a master or slave, instead of still waiting for a role. */
   readonly serves: boolean;
-  readonly answer: BrokerAnswer | null;
+  readonly answer: RocketmqProbeAnswer | null;
   /**
    * The broker's latest heartbeat, used if it gives no usable answer. `reigns`: the broker is registered as the master.
    */
@@ -32,7 +32,7 @@ export type AskedBroker = {
   };
 };
 
-export type ReadBroker = {
+export type ProbedBroker = {
   readonly id: number;
   readonly site: SiteName | null;
   readonly priority: number;
@@ -71,7 +71,7 @@ export const highestHeard = (
 function readAnswer(
   set: ChosenSet,
   { id, site, priority, serves, answer }: AskedBroker,
-): ReadBroker | string {
+): ProbedBroker | string {
   if (answer === null) return 'it was not asked';
   switch (answer.kind) {
     case 'answered': {
@@ -103,7 +103,7 @@ function readAnswer(
  * A broker's epoch and offset, from its answer or else from its heartbeat; or the reason why neither is usable. The
  * broker may hold more than its heartbeat said, but never less.
  */
-function readBroker(set: ChosenSet, asked: AskedBroker): ReadBroker | string {
+function readBroker(set: ChosenSet, asked: AskedBroker): ProbedBroker | string {
   const why = readAnswer(set, asked);
   const { id, site, priority, serves, heard } = asked;
   if (typeof why !== 'string' || heard === undefined) return why;
@@ -115,7 +115,7 @@ function readBroker(set: ChosenSet, asked: AskedBroker): ReadBroker | string {
   return { id, site, priority, epoch, maxOffset, reigns, byHeartbeat: { why, ageMs, grows } };
 }
 
-function detailOf({ reigns, byHeartbeat }: ReadBroker): string {
+function detailOf({ reigns, byHeartbeat }: ProbedBroker): string {
   if (byHeartbeat === undefined) return reigns ? 'it is the master' : '';
   const role = reigns ? 'it is registered as the master; ' : '';
   const detail = `${role}by its heartbeat of ${Math.round(byHeartbeat.ageMs)} ms before, because ${byHeartbeat.why}`;
@@ -126,9 +126,9 @@ function detailOf({ reigns, byHeartbeat }: ReadBroker): string {
 function byWhatTheyHold(
   set: ChosenSet,
   prefersMaster: boolean,
-): (one: ReadBroker, other: ReadBroker) => number {
+): (one: ProbedBroker, other: ProbedBroker) => number {
   const home = set.master === null ? null : set.brokers.get(set.master)?.site;
-  const isHome = ({ site }: ReadBroker): boolean => site !== null && site === home;
+  const isHome = ({ site }: ProbedBroker): boolean => site !== null && site === home;
   return (one, other) => {
     if (one.epoch !== other.epoch) return other.epoch - one.epoch;
     if (prefersMaster && one.reigns !== other.reigns) return one.reigns ? -1 : 1;
@@ -139,24 +139,24 @@ function byWhatTheyHold(
   };
 }
 
-export type Choice = {
-  readonly chosen: ReadBroker | null;
+export type ElectionChoice = {
+  readonly chosen: ProbedBroker | null;
   /** Every broker that was probed, with its result, for the history. */
   readonly candidates: readonly BrokerCandidate[];
   /** The highest epoch among all brokers that were read, eligible or not. */
   readonly highestEpoch: number;
-  readonly read: ReadonlyMap<number, ReadBroker>;
+  readonly read: ReadonlyMap<number, ProbedBroker>;
 };
 
 /** Chooses the best of the `eligible` brokers. The others were probed only for their epochs and offsets. */
 export function chooseMaster(
   set: ChosenSet,
   asked: readonly AskedBroker[],
-  eligible: (broker: ReadBroker) => boolean,
+  eligible: (broker: ProbedBroker) => boolean,
   prefersMaster: boolean,
-): Choice {
+): ElectionChoice {
   const results = asked.map((broker) => ({ broker, result: readBroker(set, broker) }));
-  const read = new Map<number, ReadBroker>();
+  const read = new Map<number, ProbedBroker>();
   for (const { result } of results) if (typeof result !== 'string') read.set(result.id, result);
   const [chosen] = [...read.values()].filter(eligible).sort(byWhatTheyHold(set, prefersMaster));
   const candidates = results.map(({ broker, result }): BrokerCandidate => {
@@ -191,8 +191,8 @@ export function chooseMaster(
 export function chooseAfterRestart(
   set: ChosenSet,
   asked: readonly AskedBroker[],
-  eligible: (broker: ReadBroker) => boolean,
-): Choice {
+  eligible: (broker: ProbedBroker) => boolean,
+): ElectionChoice {
   const read = [...chooseMaster(set, asked, eligible, false).read.values()];
   const longest = read.filter((one) => read.every((other) => other.maxOffset <= one.maxOffset));
   const master = longest.find(({ id }) => id === set.master);

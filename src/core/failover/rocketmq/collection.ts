@@ -4,7 +4,7 @@
  * is used instead.
  */
 
-import type { BrokerAnswer } from '../../leader/rocketmq-port.ts';
+import type { RocketmqProbeAnswer } from '../../leader/rocketmq-port.ts';
 import type { GroupName } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import type { BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
@@ -43,7 +43,7 @@ export function startCollection(
   return collection;
 }
 
-function note({ paths, answers }: Collection, id: number, answer: BrokerAnswer): void {
+function note({ paths, answers }: Collection, id: number, answer: RocketmqProbeAnswer): void {
   paths.set(id, (paths.get(id) ?? 1) - 1);
   const before = answers.get(id);
   // A failure on one path must not replace an answer from another path.

@@ -3,21 +3,25 @@
  * The confirmation rounds themselves are in `core/detection`.
  */
 
-import { type ConfirmationPorts, Confirmations, type Round } from '../../detection/confirmation.ts';
+import {
+  type ConfirmationPorts,
+  type ConfirmationRound,
+  Confirmations,
+} from '../../detection/confirmation.ts';
 import { CONFIRMATION_PROBE_MS, type ProbeResult } from '../../detection/evidence.ts';
 import { neverReached, probeResultOf, type Witness, type Word } from '../../detection/probe-result.ts';
 import type { Timed } from '../../detection/suspicion.ts';
 import { reasonToAbstain, silenceSince } from '../../detection/suspicion.ts';
 import type { Context } from '../../leader/context.ts';
 import type { BrokerRef } from '../../leader/messages.ts';
-import { type BrokerAnswer, hasAnswered } from '../../leader/rocketmq-port.ts';
+import { hasAnswered, type RocketmqProbeAnswer } from '../../leader/rocketmq-port.ts';
 import type { GroupName } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import type { BrokerAsks } from './broker-asks.ts';
 import { type BrokerEvidence, type BrokerEvidenceStore, graceOf } from './evidence.ts';
 
-export type BrokerRound = Round<BrokerRef>;
+export type BrokerRound = ConfirmationRound<BrokerRef>;
 export type BrokerConfirmations = Confirmations<BrokerRef>;
 
 type BrokerConfirmationParts = {
@@ -25,7 +29,7 @@ type BrokerConfirmationParts = {
   readonly evidenceStore: BrokerEvidenceStore;
   readonly asks: BrokerAsks;
   /** Turns the answer to a fresh probe into this node's probe result. */
-  readonly reportProbe: (broker: BrokerRef, answer: BrokerAnswer, now: Instant) => ProbeResult;
+  readonly reportProbe: (broker: BrokerRef, answer: RocketmqProbeAnswer, now: Instant) => ProbeResult;
   readonly onProbeResult: ConfirmationPorts<BrokerRef>['onProbeResult'];
 };
 
@@ -69,7 +73,7 @@ type BrokerProbeResultInput = Timed &
     /** The evidence from before the fresh probe; null if this node has never had contact with the broker. */
     readonly own: BrokerEvidence | null;
     readonly name: GroupName;
-    readonly answer: BrokerAnswer;
+    readonly answer: RocketmqProbeAnswer;
     readonly silenceMs: number;
     readonly now: Instant;
     readonly stalledUntilMs: number | null;

@@ -9,7 +9,7 @@ import {
 } from '../../state/rocketmq/broker-set-state.ts';
 import type { ElectionFork } from '../../state/rocketmq/forks.ts';
 import { waitsForConsent } from '../../state/rocketmq/predictions.ts';
-import type { Choice, ReadBroker } from './choose-master.ts';
+import type { ElectionChoice, ProbedBroker } from './choose-master.ts';
 import { forkAfterRestore } from './restored-sets.ts';
 import type { Search, SetContext, SetRun } from './set-context.ts';
 
@@ -18,8 +18,8 @@ type Election = {
   readonly set: BrokerSet;
   readonly run: SetRun;
   readonly search: Search;
-  readonly choice: Choice;
-  readonly chosen: ReadBroker;
+  readonly choice: ElectionChoice;
+  readonly chosen: ProbedBroker;
 };
 
 type ElectionRisks = {
@@ -92,8 +92,8 @@ function predictedLossBytes(
   sets: SetContext,
   set: BrokerSet,
   { reason }: Search,
-  { candidates, read }: Choice,
-  chosen: ReadBroker,
+  { candidates, read }: ElectionChoice,
+  chosen: ProbedBroker,
 ): bigint | null {
   if (reason === 'firstMaster') return 0n;
   const furthest = candidates.flatMap(({ maxOffset }) => (maxOffset === null ? [] : [maxOffset]));

@@ -6,7 +6,7 @@
  * A move counts as lossless only if the old master says, after it has stepped down, that it is still closed.
  */
 
-import type { BrokerAnswer } from '../../leader/rocketmq-port.ts';
+import type { RocketmqProbeAnswer } from '../../leader/rocketmq-port.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { type Refusal, refused } from '../../primitives/refusal.ts';
@@ -42,7 +42,7 @@ function abandonMove(
   sets.answerAll(run, refused(code, `No master was elected for broker set ${set.name}: ${why}.`));
 }
 
-function closureText(answer: BrokerAnswer): string {
+function closureText(answer: RocketmqProbeAnswer): string {
   if (answer.kind === 'acknowledged') return 'the master was closed for sends';
   return `the master could not be closed for sends${answer.kind === 'refused' ? `: ${answer.error}` : ''}`;
 }
@@ -72,7 +72,7 @@ export function beginPlannedSearch(
     phase: 'closing',
     isCancelled: false,
   };
-  const onAnswer = (answer: BrokerAnswer, at: Instant): void => {
+  const onAnswer = (answer: RocketmqProbeAnswer, at: Instant): void => {
     closure.phase = answer.kind === 'acknowledged' ? 'drained' : 'notDrained';
     const current = sets.setOf(set.name);
     if (current === null || closure.isCancelled) return;

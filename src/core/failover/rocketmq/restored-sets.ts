@@ -9,14 +9,14 @@ import {
   followsRestore,
   highestPlausibleEpoch,
 } from '../../state/rocketmq/restored-epochs.ts';
-import type { ReadBroker } from './choose-master.ts';
+import type { ProbedBroker } from './choose-master.ts';
 import type { Search, SetContext } from './set-context.ts';
 
 /** A rehearsed restore may reach the production brokers, but gets no heartbeats from them. It must not elect one. */
 export function objectionToTakeover(
   sets: SetContext,
   set: BrokerSet,
-  chosen: ReadBroker | null,
+  chosen: ProbedBroker | null,
 ): string | null {
   const broker = chosen === null ? undefined : set.brokers.get(chosen.id);
   if (broker === undefined || !awaitsRestoredElection(set)) return null;
@@ -31,7 +31,7 @@ export function objectionToTakeover(
 export function forkAfterRestore(
   set: BrokerSet,
   { reason }: Search,
-  chosen: ReadBroker,
+  chosen: ProbedBroker,
 ): ElectionFork | null {
   if (!awaitsRestoredElection(set) || (reason === 'adoption' && !followsRestore(chosen.epoch))) return null;
   return { offset: chosen.maxOffset, mayBeHidden: true, tailOf: null, retainedAfterEpoch: chosen.epoch };

@@ -11,7 +11,7 @@
 
 import { CONFIRMATION_PROBE_MS } from '../../detection/evidence.ts';
 import type { BrokerRef } from '../../leader/messages.ts';
-import { type BrokerAnswer, hasAnswered } from '../../leader/rocketmq-port.ts';
+import { hasAnswered, type RocketmqProbeAnswer } from '../../leader/rocketmq-port.ts';
 import type { NodeName } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
@@ -61,7 +61,7 @@ export function decidingNodes(sets: SetContext, ref: BrokerRef): readonly NodeNa
   return nodes.includes(self) && nodes.length * 2 > voters.length ? [] : nodes;
 }
 
-const isRefusal = (answer: BrokerAnswer | undefined): boolean =>
+const isRefusal = (answer: RocketmqProbeAnswer | undefined): boolean =>
   answer?.kind === 'refused' || answer?.kind === 'disconnected';
 
 /** The progress of probing one broker. `open` counts the probes that are not answered yet. */
@@ -138,7 +138,7 @@ export class RoutesOnlyBrokers {
       timeoutMs: CONFIRMATION_PROBE_MS,
     } as const;
     const paths = [null, ...sets.pathsTo(ref, now)];
-    const answers = new Map<NodeName, BrokerAnswer>();
+    const answers = new Map<NodeName, RocketmqProbeAnswer>();
     for (const via of paths) {
       const isOut = sets.asks.ask(question, via, now, (answer, at) => {
         answers.set(via ?? sets.context.options.self, answer);
@@ -151,7 +151,7 @@ export class RoutesOnlyBrokers {
     check.tries += 1;
   }
 
-  #conclude(ref: BrokerRef, answers: ReadonlyMap<NodeName, BrokerAnswer>, now: Instant): void {
+  #conclude(ref: BrokerRef, answers: ReadonlyMap<NodeName, RocketmqProbeAnswer>, now: Instant): void {
     const { context } = this.#sets;
     if (!context.leads(now) || !this.#isRoutesOnly(ref) || [...answers.values()].some(hasAnswered)) return;
     // Compute the deciding nodes again: the broker may have reconnected while the probes were in flight.

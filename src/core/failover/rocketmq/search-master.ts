@@ -13,11 +13,11 @@ import type { Broker, BrokerCandidate, BrokerSet } from '../../state/rocketmq/br
 import { nextMasterEpoch } from '../../state/rocketmq/restored-epochs.ts';
 import {
   type AskedBroker,
-  type Choice,
   chooseAfterRestart,
   chooseMaster,
+  type ElectionChoice,
   highestHeard,
-  type ReadBroker,
+  type ProbedBroker,
 } from './choose-master.ts';
 import { isCollected, startCollection } from './collection.ts';
 import { risksOf } from './election-risks.ts';
@@ -90,7 +90,7 @@ export function askedOf(
 function waitsForHeartbeats(
   search: Search,
   asked: readonly Asked[],
-  { chosen }: Choice,
+  { chosen }: ElectionChoice,
   now: Instant,
 ): boolean {
   const hasAnswer = chosen !== null && chosen.byHeartbeat === undefined;
@@ -243,7 +243,7 @@ function eligibility(
   set: BrokerSet,
   search: Search,
   now: Instant,
-): (broker: ReadBroker) => boolean {
+): (broker: ProbedBroker) => boolean {
   const { wanted, candidates, unsafe, reason } = search;
   const closed = reason === 'operator' || reason === 'drill' ? new Set() : closedIdcs(sets.context.state());
   // Check against the current state: the master may have shrunk its sync state set since the search began.
@@ -269,7 +269,11 @@ function idsNotSeen({ brokers, nextBrokerId }: BrokerSet): number[] {
 }
 
 /** The reason why the best candidate must not be elected; null if nothing speaks against it. */
-function objection(set: BrokerSet, search: Search, { chosen, read, highestEpoch }: Choice): string | null {
+function objection(
+  set: BrokerSet,
+  search: Search,
+  { chosen, read, highestEpoch }: ElectionChoice,
+): string | null {
   if (chosen === null) return null;
   switch (search.reason) {
     case 'adoption': {
@@ -311,8 +315,8 @@ function elect(
   set: BrokerSet,
   run: SetRun,
   search: Search,
-  choice: Choice,
-  chosen: ReadBroker,
+  choice: ElectionChoice,
+  chosen: ProbedBroker,
   now: Instant,
 ): void {
   const { candidates, highestEpoch } = choice;
@@ -358,7 +362,7 @@ function giveUp(
   set: BrokerSet,
   run: SetRun,
   search: Search,
-  { candidates }: Choice,
+  { candidates }: ElectionChoice,
   problem: string | null,
   now: Instant,
   judgeAgain: JudgeAgain,

@@ -9,7 +9,7 @@ import type { Context } from '../../leader/context.ts';
 import type { Requester } from '../../leader/effects.ts';
 import type { BrokerPeriods, BrokerRef } from '../../leader/messages.ts';
 import type { ClientReply } from '../../leader/requests.ts';
-import type { BrokerAnswer } from '../../leader/rocketmq-port.ts';
+import type { RocketmqProbeAnswer } from '../../leader/rocketmq-port.ts';
 import type { GroupName, NodeName } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { checkCommand } from '../../state/command-codec.ts';
@@ -35,7 +35,7 @@ export type Collection = {
   /** By broker id: the number of paths on which its probe is still in flight. */
   readonly paths: Map<number, number>;
   /** By broker id: the best answer so far. */
-  readonly answers: Map<number, BrokerAnswer>;
+  readonly answers: Map<number, RocketmqProbeAnswer>;
 };
 
 /** A search for a master, with its reason and evidence. */
@@ -71,7 +71,7 @@ export type Telling = {
 };
 
 /** The state of letting one slave replicate, after it has taken its role; see `admit-slaves.ts`. */
-export type Admission = {
+export type SlaveAdmission = {
   /** Since when the slave is known to have its role, and the master too if `isMasterReady` is set. */
   readonly sinceMs: number;
   readonly isMasterReady: boolean;
@@ -97,17 +97,20 @@ export type Closure = {
 };
 
 /** Why a broker that sends heartbeats cannot be probed. */
-export type Obstacle = { readonly cause: 'brokerRefuses' | 'brokerUnreachable'; readonly detail: string };
+export type BrokerProbeObstacle = {
+  readonly cause: 'brokerRefuses' | 'brokerUnreachable';
+  readonly detail: string;
+};
 
 /** The state of the periodic check whether one broker can be probed; see `broker-access.ts`. */
 export type Access = {
   readonly address: string;
   nextMs: number;
   /** Set if the last check failed, and no heartbeat has shown since that the broker is alive. */
-  failed: { readonly obstacle: Obstacle; readonly atMs: number } | null;
+  failed: { readonly obstacle: BrokerProbeObstacle; readonly atMs: number } | null;
   /** Consecutive checks that failed while the broker was alive. `obstacle` is the reason for the last failure. */
   failures: number;
-  obstacle: Obstacle | null;
+  obstacle: BrokerProbeObstacle | null;
   /** When the broker's present process last answered on a new connection, and through which node. Null is this node. */
   answered: { readonly atMs: number; readonly via: NodeName | null } | null;
   /** The start of the first of the consecutive checks in which no node got any answer on a new connection. */
@@ -148,7 +151,7 @@ export type SetRun = {
   emptySearches: number;
   readonly tellings: Map<number, Telling>;
   /** By the slave's broker id. */
-  readonly admissions: Map<number, Admission>;
+  readonly admissions: Map<number, SlaveAdmission>;
   /** An offset that the master has reported in this epoch, and so an upper bound for the epoch's start. */
   offsetInEpoch: bigint | null;
   stall: Stall | null;

@@ -11,7 +11,7 @@
  */
 
 import { CONFIRMATION_PROBE_MS } from '../../detection/evidence.ts';
-import type { BrokerAnswer, BrokerAsk } from '../../leader/rocketmq-port.ts';
+import type { BrokerAsk, RocketmqProbeAnswer } from '../../leader/rocketmq-port.ts';
 import type { GroupName } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
@@ -161,7 +161,7 @@ function heedAnswer(
   set: BrokerSet,
   broker: Broker,
   telling: Telling,
-  { answer, paths }: { readonly answer: BrokerAnswer; readonly paths: number },
+  { answer, paths }: { readonly answer: RocketmqProbeAnswer; readonly paths: number },
   now: Instant,
 ): void {
   if (telling.looks && answer.kind === 'answered') {

@@ -10,9 +10,9 @@ import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { groupCommandRule } from '../command-rule.ts';
 import {
   type BrokerGroup,
+  type DeclaredReader,
   type MetadataState,
   type MutableMetadata,
-  type Reader,
   readerSchema,
 } from '../state.ts';
 import { addressSchema, groupKeySchema, type Replicated, textSchema, wallMsSchema } from '../state-parts.ts';
@@ -30,7 +30,7 @@ export const READER_USER_PREFIX = 'pollux-reader-';
 export const EXPORTER_USER_PREFIX = 'pollux-exporter-';
 
 /** The reader's user on the group's servers. In alerts and actions it stands in place of a replica's id. */
-export const readerUser = ({ name, role }: Pick<Reader, 'name' | 'role'>): ReplicaId =>
+export const readerUser = ({ name, role }: Pick<DeclaredReader, 'name' | 'role'>): ReplicaId =>
   replicaId(`${role === 'exporter' ? EXPORTER_USER_PREFIX : READER_USER_PREFIX}${name}`);
 
 /**
@@ -58,7 +58,7 @@ const readerSetSchema = z.strictObject({
 function checkAddress(
   store: MetadataState,
   group: BrokerGroup,
-  { name, role, address }: Reader,
+  { name, role, address }: DeclaredReader,
 ): Result<null> {
   const field = { field: 'reader.address' };
   if ((role === 'replica') !== (address !== null))

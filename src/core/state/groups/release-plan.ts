@@ -6,7 +6,7 @@
 import { commandFor } from '../../primitives/command-line.ts';
 import type { ReplicaId } from '../../primitives/identifiers.ts';
 import { masterOf } from '../queries.ts';
-import type { BrokerGroup, Release } from '../state.ts';
+import type { BrokerGroup, GroupRelease } from '../state.ts';
 import type { IncludedUsers, ServerAsFound } from './as-found.ts';
 import type { ReleaseOrder } from './control-by-file.ts';
 import { asFoundOf, includedUsersOf } from './releases.ts';
@@ -45,7 +45,7 @@ function roleOf(group: BrokerGroup, id: ReplicaId): ReleaseOrder['role'] {
 const assumedIncludes = (group: BrokerGroup, id: ReplicaId): IncludedUsers =>
   includedUsersOf(group, id) ?? group.includes?.at(-1)?.users ?? [];
 
-export function releaseOrder({ group, logins }: Release, id: ReplicaId): ReleaseOrder {
+export function releaseOrder({ group, logins }: GroupRelease, id: ReplicaId): ReleaseOrder {
   const chosen = logins?.[group.replicas.findIndex((replica) => replica.id === id)];
   const asFound = recordFor(group, id);
   const anyLogin = group.asFound?.find(({ login }) => login !== null)?.login;

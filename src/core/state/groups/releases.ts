@@ -9,7 +9,7 @@ import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule, groupCommandRule } from '../command-rule.ts';
 import { findReplica } from '../queries.ts';
-import type { BrokerGroup, MetadataState, MutableMetadata, Release, Replica } from '../state.ts';
+import type { BrokerGroup, GroupRelease, MetadataState, MutableMetadata, Replica } from '../state.ts';
 import {
   detailSchema,
   groupKeySchema,
@@ -58,7 +58,7 @@ export const checkUsersIn = (state: MetadataState, usersIn: UsersIn | undefined)
         },
       );
 
-export const notGivenBack = ({ group, givenBack }: Release): readonly Replica[] =>
+export const notGivenBack = ({ group, givenBack }: GroupRelease): readonly Replica[] =>
   group.replicas.filter(({ id }) => !givenBack.some(({ replica }) => replica === id));
 
 export const isSameServer = (one: Pick<Replica, 'endpoints'>, other: Pick<Replica, 'endpoints'>): boolean =>
@@ -117,7 +117,7 @@ function noteIncludes(
 function changeRelease(
   store: MutableMetadata,
   key: GroupKey,
-  change: (release: Release) => Release | null,
+  change: (release: GroupRelease) => GroupRelease | null,
 ): Result<null> {
   const release = store.releases.get(key);
   if (release === undefined)

@@ -63,4 +63,4 @@ export const retainedSchema = z.strictObject({
   cutLineage: lineageSchema,
   cut: offsetSchema,
 });
-export type Retained = Replicated<typeof retainedSchema>;
+export type RetainedReplicas = Replicated<typeof retainedSchema>;

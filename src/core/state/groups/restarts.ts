@@ -18,7 +18,7 @@ import {
 } from '../state-parts.ts';
 import { addChange } from '../tier/history.ts';
 import { refuseStale, refuseUnknownReplica, requireGroup } from './group-changes.ts';
-import { checkpointSchema, RESTARTS_LEVEL, type Retained } from './restart-state.ts';
+import { checkpointSchema, RESTARTS_LEVEL, type RetainedReplicas } from './restart-state.ts';
 
 /**
  * The servers that are kept out of replication because they may hold writes that the master lacks. For a restored
@@ -27,7 +27,10 @@ import { checkpointSchema, RESTARTS_LEVEL, type Retained } from './restart-state
 export const retainedOf = ({ retained, restored, syncSets }: BrokerGroup): readonly ReplicaId[] =>
   (syncSets.length === 0 ? restored?.retained : retained?.replicas) ?? [];
 
-export function withRetained({ retained: _before, ...group }: BrokerGroup, retained: Retained): BrokerGroup {
+export function withRetained(
+  { retained: _before, ...group }: BrokerGroup,
+  retained: RetainedReplicas,
+): BrokerGroup {
   return retained.replicas.length === 0 ? group : { ...group, retained };
 }
 

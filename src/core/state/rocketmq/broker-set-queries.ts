@@ -29,13 +29,13 @@ export function claimsToBeMaster(
   return registration?.name !== set.name || registration.brokerId === null;
 }
 
-export type EpochRecord = { readonly brokerId: number; readonly epoch: number };
+export type MasterEpoch = { readonly brokerId: number; readonly epoch: number };
 
 /** The most recent earlier epoch in which another broker was the master. */
 export function formerMasterEpoch(
   { brokerSetHistory }: Pick<MetadataState, 'brokerSetHistory'>,
   { name, master, masterEpoch }: BrokerSet,
-): EpochRecord | null {
+): MasterEpoch | null {
   const record = brokerSetHistory.findLast(
     (kept) => kept.name === name && kept.masterEpoch < masterEpoch && kept.to !== null && kept.to !== master,
   );

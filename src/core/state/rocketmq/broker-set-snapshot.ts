@@ -13,9 +13,9 @@ import {
   fromLevel,
   growthOfPairs,
   inNumberOrder,
+  type JsonPieces,
   list,
   nestedPairs,
-  type Pieces,
   pairs,
   type References,
   readValue,
@@ -62,7 +62,7 @@ function keyOf(kind: SetQueues): string {
 }
 
 /** Writes all topics' queues. Distinct queue settings are numbered in key order, so equal states give equal bytes. */
-function* writeQueues(topics: readonly string[], placesOfTopics: readonly Places[]): Pieces {
+function* writeQueues(topics: readonly string[], placesOfTopics: readonly Places[]): JsonPieces {
   const kinds = new Map<string, SetQueues>();
   for (const places of placesOfTopics) {
     for (const kind of places) kinds.set(keyOf(kind), kind);

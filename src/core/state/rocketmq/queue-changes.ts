@@ -185,7 +185,7 @@ const advanceSchema = z.strictObject({
   to: z.enum(['draining', 'closing', 'finished']),
   wallMs: wallMsSchema,
 });
-export type NextPhase = Replicated<typeof advanceSchema>['to'];
+export type NextRocketmqChangePhase = Replicated<typeof advanceSchema>['to'];
 
 function advance(store: MutableMetadata, command: Replicated<typeof advanceSchema>): Result<null> {
   const { name, to: phase, wallMs } = command;

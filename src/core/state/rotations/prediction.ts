@@ -10,14 +10,14 @@ import { type Drill, movableKey } from '../site-moves/drill-state.ts';
 import type { MetadataState } from '../state.ts';
 import { GOVERNANCE_LEVEL } from '../state-parts.ts';
 import { idcsOf, longestGapMs } from './report-queries.ts';
-import type { MovedKind, Pace, ReportRow, RotationTerms, Step } from './report-state.ts';
+import type { MovedKind, MovePace, ReportRow, RotationStep, RotationTerms } from './report-state.ts';
 
 /**
  * The durations that are assumed until a move has been measured. A schedule needs them to fit a rotation into its
  * window, but plans and reports do not show them as predictions. A new RocketMQ master acknowledges writes only
  * once a slave has connected to it, which slaves try every five seconds.
  */
-const FIRST_PACES: Readonly<Record<MovedKind, Pace>> = {
+const FIRST_PACES: Readonly<Record<MovedKind, MovePace>> = {
   redis: { gapMs: 50, moveMs: 200 },
   http: { gapMs: 50, moveMs: 200 },
   rocketmq: { gapMs: 5_000, moveMs: 5_000 },
@@ -32,8 +32,8 @@ const DRAINED_PACES: typeof FIRST_PACES = {
   rocketmq: { ...FIRST_PACES.rocketmq, moveMs: 43_000 },
 };
 
-type Paces = Partial<Record<MovedKind, Pace>>;
-export type Prediction = Pace & { readonly basis: 'own' | 'alike' | 'default' };
+type Paces = Partial<Record<MovedKind, MovePace>>;
+export type Prediction = MovePace & { readonly basis: 'own' | 'alike' | 'default' };
 
 const median = (values: readonly number[]): number =>
   values.toSorted((one, other) => one - other)[Math.floor(values.length / 2)] ?? 0;
@@ -42,7 +42,7 @@ const median = (values: readonly number[]): number =>
  * The measured write outage and duration of one group's moves. Null if a failure or a change of leader interfered,
  * because such figures predict nothing.
  */
-function paceOf(row: ReportRow, idcs: readonly SiteName[]): Pace | null {
+function paceOf(row: ReportRow, idcs: readonly SiteName[]): MovePace | null {
   const gapMs = longestGapMs(row, idcs);
   const tookMs = row.moves.flatMap(({ state, startedWallMs, changedWallMs }) =>
     state === 'moved' && startedWallMs !== null ? [Math.max(0, changedWallMs - startedWallMs)] : [],
@@ -90,7 +90,12 @@ export function predictorOf(state: MetadataState): Predict {
   };
 }
 
-const waitingStep = (kind: Step['kind'], idc: SiteName, groups: number, predictedMs: number): Step => ({
+const waitingStep = (
+  kind: RotationStep['kind'],
+  idc: SiteName,
+  groups: number,
+  predictedMs: number,
+): RotationStep => ({
   kind,
   idc,
   state: 'waiting',
@@ -108,7 +113,7 @@ export function predictedStep(
   { kind, idc, parallel, healthyMs }: Pick<Drill, 'kind' | 'idc' | 'parallel' | 'healthyMs'>,
   standings: readonly Standing[],
   predict: Predict,
-): Step {
+): RotationStep {
   const movesMs = standings.map((standing) => predict(standing).moveMs);
   const longestMs = movesMs.reduce((longest, one) => Math.max(longest, one), 0);
   const sharedMs = sum(movesMs) / parallel;
@@ -116,7 +121,7 @@ export function predictedStep(
   return waitingStep(kind, idc, standings.length, waitMs + Math.round(Math.max(longestMs, sharedMs)));
 }
 
-export function predictedSteps(state: MetadataState, terms: RotationTerms): Step[] {
+export function predictedSteps(state: MetadataState, terms: RotationTerms): RotationStep[] {
   const predict = predictorOf(state);
   return terms.idcs.flatMap((idc) => {
     const standings = standingsIn(state, idc);
@@ -128,5 +133,5 @@ export function predictedSteps(state: MetadataState, terms: RotationTerms): Step
   });
 }
 
-export const predictedMsOf = (steps: readonly Step[]): number =>
+export const predictedMsOf = (steps: readonly RotationStep[]): number =>
   sum(steps.map(({ predictedMs }) => predictedMs));

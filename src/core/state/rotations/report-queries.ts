@@ -3,17 +3,25 @@ import type { SiteName } from '../../primitives/identifiers.ts';
 import { compareText } from '../../primitives/lists.ts';
 import { movableKey } from '../site-moves/drill-state.ts';
 import type { MetadataState } from '../state.ts';
-import type { Pause, Report, ReportedMove, ReportRow, RotationTerms, Step, Totals } from './report-state.ts';
+import type {
+  Pause,
+  ReportedMove,
+  ReportRow,
+  RotationStep,
+  RotationTerms,
+  StoredDrillReport,
+  Totals,
+} from './report-state.ts';
 
 type Reports = Pick<MetadataState, 'reports'>;
-export type Rotation = Report & { readonly terms: RotationTerms };
+export type Rotation = StoredDrillReport & { readonly terms: RotationTerms };
 
 /** The author that is recorded for automatic actions. */
 export const AUTOMATIC_BY = 'pollux';
 
-export const isRotation = (report: Report): report is Rotation => report.terms !== null;
+export const isRotation = (report: StoredDrillReport): report is Rotation => report.terms !== null;
 
-export function runningReport({ reports }: Reports): Report | null {
+export function runningReport({ reports }: Reports): StoredDrillReport | null {
   const newest = reports.at(-1);
   return newest?.outcome === 'running' ? newest : null;
 }
@@ -23,24 +31,28 @@ export function runningRotation(state: Reports): Rotation | null {
   return report !== null && isRotation(report) ? report : null;
 }
 
-export function lastingPause({ pauses }: Report): Pause | null {
+export function lastingPause({ pauses }: StoredDrillReport): Pause | null {
   const newest = pauses.at(-1);
   return newest?.endedWallMs === null ? newest : null;
 }
 
 /** Index of the step that runs or comes next; -1 once all have ended. */
-export const currentStep = ({ steps }: Report): number =>
+export const currentStep = ({ steps }: StoredDrillReport): number =>
   steps.findIndex(({ state }) => state === 'waiting' || state === 'running');
 
 /** Why no move and no step of the rotation may begin at that moment; null where they may. */
-export function whyHeld(rotation: Report, wallMs: number): string | null {
+export function whyHeld(rotation: StoredDrillReport, wallMs: number): string | null {
   if (lastingPause(rotation) !== null) return `Rotation ${rotation.id} is paused.`;
   const isClosed = rotation.window !== null && wallMs >= rotation.window.closesWallMs;
   return isClosed ? `The window of rotation ${rotation.id} has closed.` : null;
 }
 
 /** How much of the time between two moments lies within the step. */
-export const overlapMs = ({ startedWallMs, endedWallMs }: Step, fromWallMs: number, untilWallMs: number) =>
+export const overlapMs = (
+  { startedWallMs, endedWallMs }: RotationStep,
+  fromWallMs: number,
+  untilWallMs: number,
+) =>
   startedWallMs === null
     ? 0
     : Math.max(0, Math.min(endedWallMs ?? untilWallMs, untilWallMs) - Math.max(startedWallMs, fromWallMs));

@@ -56,7 +56,7 @@ const stepSchema = z.strictObject({
   groups: countSchema,
   moved: countSchema,
 });
-export type Step = Replicated<typeof stepSchema>;
+export type RotationStep = Replicated<typeof stepSchema>;
 
 export const pauseCauseSchema = z.enum(['operator', 'stall', 'lag', 'failure', 'programErrors', 'stopped']);
 export type PauseCause = Replicated<typeof pauseCauseSchema>;
@@ -73,7 +73,7 @@ const pauseSchema = z.strictObject({
 export type Pause = Replicated<typeof pauseSchema>;
 
 const placeSchema = z.strictObject({ replica: replicaIdSchema, site: siteNameSchema });
-export type Place = Replicated<typeof placeSchema>;
+export type MasterLocation = Replicated<typeof placeSchema>;
 
 const movedKindSchema = z.enum(['redis', 'http', 'rocketmq']);
 export type MovedKind = Replicated<typeof movedKindSchema>;
@@ -135,7 +135,7 @@ export type Totals = Replicated<typeof totalsSchema>;
  * parallel slots.
  */
 const paceSchema = z.strictObject({ gapMs: countSchema, moveMs: countSchema });
-export type Pace = Replicated<typeof paceSchema>;
+export type MovePace = Replicated<typeof paceSchema>;
 
 export const reportSchema = z.strictObject({
   id: recordIdSchema,
@@ -166,8 +166,8 @@ export const reportSchema = z.strictObject({
     })
     .nullable(),
 });
-export type Report = Replicated<typeof reportSchema>;
-export type Abort = NonNullable<Report['abort']>;
+export type StoredDrillReport = Replicated<typeof reportSchema>;
+export type Abort = NonNullable<StoredDrillReport['abort']>;
 
 const minuteSchema = countSchema.max(24 * 60 - 1);
 const weekdaysSchema = z.array(z.enum(WEEKDAYS)).max(WEEKDAYS.length);

@@ -21,14 +21,17 @@ import {
   totalsOf,
   troubleFirst,
 } from './report-queries.ts';
-import type { Abort, Report, ReportedMove, ReportRow, Step } from './report-state.ts';
+import type { Abort, ReportedMove, ReportRow, RotationStep, StoredDrillReport } from './report-state.ts';
 
-export function changeReport(store: MutableMetadata, change: (report: Report) => Report): void {
+export function changeReport(
+  store: MutableMetadata,
+  change: (report: StoredDrillReport) => StoredDrillReport,
+): void {
   const newest = store.reports.at(-1);
   if (newest !== undefined) store.reports = store.reports.with(-1, change(newest));
 }
 
-export function changeStep(store: MutableMetadata, index: number, change: Partial<Step>): void {
+export function changeStep(store: MutableMetadata, index: number, change: Partial<RotationStep>): void {
   changeReport(store, (report) => ({
     ...report,
     steps: report.steps.map((step, position) => (position === index ? { ...step, ...change } : step)),
@@ -50,7 +53,7 @@ const rowOf = ({ featureLevel }: MutableMetadata, standing: Standing, predict: P
 });
 
 /** Drops the oldest reports. Rotations have their own quota, so reports of automatic returns never push one out. */
-function withinLimits(reports: readonly Report[]): Report[] {
+function withinLimits(reports: readonly StoredDrillReport[]): StoredDrillReport[] {
   const kept = new Set([
     ...reports.filter(isRotation).slice(-LIMITS.rotationsKept),
     ...reports.filter((report) => !isRotation(report)).slice(-LIMITS.drillReportsKept),
@@ -58,7 +61,10 @@ function withinLimits(reports: readonly Report[]): Report[] {
   return reports.filter((report) => kept.has(report));
 }
 
-type Beginning = Pick<Report, 'id' | 'kind' | 'by' | 'terms' | 'window' | 'startedWallMs' | 'steps'>;
+type Beginning = Pick<
+  StoredDrillReport,
+  'id' | 'kind' | 'by' | 'terms' | 'window' | 'startedWallMs' | 'steps'
+>;
 
 export function beginReport(store: MutableMetadata, head: Beginning, standings: readonly Standing[]): void {
   const predict = predictorOf(store);
@@ -181,7 +187,7 @@ export function reportRemoval(store: MutableMetadata, movable: Movable): void {
     store.reportRows.set(movableKey(row), { ...row, latest: null });
 }
 
-function skipSteps(store: MutableMetadata, isSkipped: (step: Step) => boolean): void {
+function skipSteps(store: MutableMetadata, isSkipped: (step: RotationStep) => boolean): void {
   changeReport(store, (report) => ({
     ...report,
     steps: report.steps.map((step) =>
@@ -214,7 +220,7 @@ export function openIdc(store: MutableMetadata, idc: SiteName): void {
  * Abandons the rest of a rotation. The evacuated IDC is reopened at once, even while moves are in progress.
  * The only remaining step is the return to that IDC, unless the masters are to stay.
  */
-export function turnBack(store: MutableMetadata, rotation: Report, abort: Abort): void {
+export function turnBack(store: MutableMetadata, rotation: StoredDrillReport, abort: Abort): void {
   endPause(store, abort.by, abort.wallMs);
   changeReport(store, (report) => ({ ...report, abort }));
   const index = currentStep(rotation);

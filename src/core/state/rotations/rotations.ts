@@ -39,10 +39,10 @@ import {
 } from './report-queries.ts';
 import {
   pauseCauseSchema,
-  type Report,
+  type RotationStep,
   type RotationTerms,
   rotationTermsSchema,
-  type Step,
+  type StoredDrillReport,
 } from './report-state.ts';
 import { beginReport, changeReport, changeStep, endPause, turnBack } from './reports.ts';
 
@@ -92,7 +92,7 @@ const rotationBeginSchema = z.strictObject({
 export function beginRotation(
   store: MutableMetadata,
   { rotationId: id, terms, by, wallMs }: Omit<Replicated<typeof rotationBeginSchema>, 'type'>,
-  window: Report['window'] = null,
+  window: StoredDrillReport['window'] = null,
 ): Result<null> {
   if (store.reports.some((report) => report.id === id))
     return refused('duplicateName', `Rotation ${id} exists already.`, { field: 'rotationId' });
@@ -121,7 +121,7 @@ const rotationStepSchema = z.strictObject({
 });
 
 /** The groups whose master was in this IDC when the rotation began, and is a different server now. */
-const awayFrom = (state: MetadataState, { idc }: Step): Standing[] =>
+const awayFrom = (state: MetadataState, { idc }: RotationStep): Standing[] =>
   [...state.reportRows.values()]
     .filter((row) => row.began.site === idc && isAway(row))
     .flatMap((row) => standingOf(state, row) ?? []);

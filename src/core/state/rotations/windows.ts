@@ -4,7 +4,7 @@
  */
 import { dayAt, isTimeZone, momentOf, weekdayOf } from '../../primitives/calendar.ts';
 import { predictedMsOf } from './prediction.ts';
-import type { Schedule, ScheduleRule, Step } from './report-state.ts';
+import type { RotationStep, Schedule, ScheduleRule } from './report-state.ts';
 
 /** A schedule's window that opened more than this many days ago is not reported as missed. */
 const DAYS_LOOKED_BACK = 8;
@@ -61,5 +61,5 @@ export function nextWindows(schedule: Schedule, wallMs: number, count: number): 
 }
 
 /** The time that must remain in a schedule's window to run these steps. The last step, a return, counts twice. */
-export const neededMs = (steps: readonly Step[]): number =>
+export const neededMs = (steps: readonly RotationStep[]): number =>
   predictedMsOf(steps) + (steps.at(-1)?.predictedMs ?? 0) + RESERVE_MS;

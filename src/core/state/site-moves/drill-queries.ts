@@ -10,7 +10,7 @@ import {
 import { masterOf } from '../queries.ts';
 import { masterBrokerOf } from '../rocketmq/broker-set-queries.ts';
 import type { BrokerSet } from '../rocketmq/broker-set-state.ts';
-import type { MovedKind, Place } from '../rotations/report-state.ts';
+import type { MasterLocation, MovedKind } from '../rotations/report-state.ts';
 import type { BrokerGroup, MetadataState } from '../state.ts';
 import { ROTATIONS_LEVEL } from '../state-parts.ts';
 import {
@@ -87,7 +87,11 @@ export const groupsToReturn = (state: MetadataState, idc: SiteName): BrokerGroup
   });
 
 /** A group or broker set with its master and the master's IDC. */
-export type Standing = Movable & { readonly kind: MovedKind; readonly master: Place; readonly epoch: Epoch };
+export type Standing = Movable & {
+  readonly kind: MovedKind;
+  readonly master: MasterLocation;
+  readonly epoch: Epoch;
+};
 
 export function standingOfGroup(group: BrokerGroup): Standing | null {
   const master = masterOf(group);
@@ -131,7 +135,11 @@ export const standingsIn = (state: MetadataState, idc: SiteName): Standing[] => 
 ];
 
 /** The server that was the group's master when the rotation began. Null unless the drill is a rotation's return. */
-export const formerMasterOf = (state: MetadataState, drill: Drill, movable: Movable): Place | null =>
+export const formerMasterOf = (
+  state: MetadataState,
+  drill: Drill,
+  movable: Movable,
+): MasterLocation | null =>
   drill.kind === 'return' && drill.rotationId !== undefined
     ? (state.reportRows.get(movableKey(movable))?.began ?? null)
     : null;

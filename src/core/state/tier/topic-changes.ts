@@ -245,7 +245,7 @@ const advanceSchema = z.strictObject({
   to: z.enum(['preparing', 'sealing', 'draining', 'reversed', 'finished']),
   wallMs: wallMsSchema,
 });
-export type NextPhase = Replicated<typeof advanceSchema>['to'];
+export type NextTopicChangePhase = Replicated<typeof advanceSchema>['to'];
 
 function advance(store: MutableMetadata, command: Replicated<typeof advanceSchema>): Result<null> {
   const found = requireTopic(store, command);

@@ -11,7 +11,7 @@ import { counted, durationText, runsText } from '../../primitives/figure-text.ts
 import { firstNames } from '../../primitives/lists.ts';
 import { pushTo } from '../../routing/allocate.ts';
 import { faultText } from '../offsets.ts';
-import type { Reader, Reading } from '../readings.ts';
+import type { Reading, ReadingMember } from '../readings.ts';
 import { FLOW_LIMITS } from './limits.ts';
 import { type ConsumerTrack, hasAdvanced, type PositionTrack } from './master-track.ts';
 import { mostOf, sumOf } from './meter.ts';
@@ -23,7 +23,7 @@ type Speeds = Pick<Figures, 'backlog' | 'writtenPerSecond' | 'consumedPerSecond'
 export type FlowQueue = QueuePlace &
   Figures &
   Pick<PositionTrack, 'fault' | 'loss' | 'atCommit'> & {
-    readonly readers: readonly Reader[] | null;
+    readonly readers: readonly ReadingMember[] | null;
     readonly stalledMs: number;
     /** True if the master that holds this queue cannot be sampled. The queue's backlog is then the last one known. */
     readonly isMissing: boolean;
@@ -129,7 +129,7 @@ type Explained = {
   readonly retries: Retries | undefined;
   readonly figures: Figures;
   readonly queues: readonly FlowQueue[];
-  readonly members: readonly Reader[] | null;
+  readonly members: readonly ReadingMember[] | null;
 };
 
 function stallText(queues: readonly FlowQueue[]): string {

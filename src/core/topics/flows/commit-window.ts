@@ -6,7 +6,7 @@
 import type { QueuePosition } from '../readings.ts';
 import { FLOW_LIMITS } from './limits.ts';
 
-export type Lag = Pick<QueuePosition, 'backlog' | 'oldestAgeMs'>;
+export type ConsumerLag = Pick<QueuePosition, 'backlog' | 'oldestAgeMs'>;
 
 export type CommitWindow = {
   /** For each of the group's last commits, how long messages had been waiting for that commit. The newest comes first. */
@@ -17,7 +17,7 @@ export type CommitWindow = {
    * The size and age of the backlog just after the last commit. It is null until a commit or an empty backlog has been
    * seen.
    */
-  readonly atCommit: Lag | null;
+  readonly atCommit: ConsumerLag | null;
 };
 
 const { commits, assumedGapMs, longestGapMs, overdueRatio } = FLOW_LIMITS.commitWindow;
@@ -27,7 +27,7 @@ export const NEW_WINDOW: CommitWindow = { gapsMs: [assumedGapMs], waitedMs: 0, a
 /** Advances the window by one sampling interval. `growth` is the number of messages that were written in that interval. */
 export function nextWindow(
   before: CommitWindow,
-  { backlog, oldestAgeMs }: Lag,
+  { backlog, oldestAgeMs }: ConsumerLag,
   {
     intervalMs,
     growth,

@@ -3,12 +3,12 @@
 import type { Retries } from '../../primitives/backlog-causes.ts';
 import { byText } from '../../primitives/lists.ts';
 import { pushTo } from '../../routing/allocate.ts';
-import type { Reader, Reading } from '../readings.ts';
+import type { Reading, ReadingMember } from '../readings.ts';
 import { drainMsOf, type FlowQueue, queueCause, totalOf, withBusyReaders } from './causes.ts';
 import type { ConsumerTrack, MasterTrack, TopicTrack } from './master-track.ts';
 import { leastOf, mostOf, NO_METER, rateOf, sumOf } from './meter.ts';
 import { retriesOf, withRetries } from './retries.ts';
-import type { Figures, FlowName, QueuePlace, TopicName, TopicRate } from './views.ts';
+import type { Figures, FlowName, QualifiedTopicName, QueuePlace, TopicRate } from './views.ts';
 
 /** `isMissing`: the last sample of the master failed or is outdated. */
 export type WatchedMaster = { readonly master: MasterTrack; readonly isMissing: boolean };
@@ -30,7 +30,7 @@ export type Flow = FlowName &
   Sampling & {
     readonly figures: Figures;
     readonly queues: readonly FlowQueue[];
-    readonly members: readonly Reader[] | null;
+    readonly members: readonly ReadingMember[] | null;
     readonly namesakes: number;
     readonly isPaused: boolean;
     readonly deadLetters: number;
@@ -51,7 +51,7 @@ export type TopicQueue = QueuePlace & {
   readonly latestPerSecond: number | null;
 };
 
-export type JoinedTopic = TopicName &
+export type JoinedTopic = QualifiedTopicName &
   Sampling &
   Pick<TopicRate, 'writtenPerSecond' | 'meanBytes' | 'overdueMs' | 'hotKey'> & {
     readonly queues: readonly TopicQueue[];
@@ -62,7 +62,7 @@ export type JoinedTopic = TopicName &
     readonly idleMs: number;
   };
 
-export const topicKey = ({ cluster, topic }: TopicName): string => `${cluster}/${topic}`;
+export const topicKey = ({ cluster, topic }: QualifiedTopicName): string => `${cluster}/${topic}`;
 export const flowKey = (name: FlowName): string => `${topicKey(name)}/${name.consumerGroup}`;
 
 function samplingOf<Part extends TopicPart>(
@@ -105,7 +105,7 @@ function flowQueues({ master, topic, consumer, isMissing }: FlowPart): FlowQueue
   });
 }
 
-function membersOf(parts: readonly FlowPart[]): Reader[] | null {
+function membersOf(parts: readonly FlowPart[]): ReadingMember[] | null {
   const lists = parts.flatMap(({ consumer: { members }, isMissing }) =>
     members === null || isMissing ? [] : [members],
   );
@@ -158,7 +158,7 @@ export const busiestOf = (queues: readonly TopicQueue[]): TopicQueue | undefined
   return most === null ? undefined : queues.find(({ latestPerSecond }) => latestPerSecond === most);
 };
 
-function joinTopic(name: TopicName, parts: readonly TopicPart[]): JoinedTopic {
+function joinTopic(name: QualifiedTopicName, parts: readonly TopicPart[]): JoinedTopic {
   const byGroup = new Map<string, FlowPart[]>();
   for (const part of parts)
     for (const [consumerGroup, consumer] of part.topic.consumers) {
@@ -195,7 +195,7 @@ function joinTopic(name: TopicName, parts: readonly TopicPart[]): JoinedTopic {
 }
 
 export function joinMasters(masters: readonly WatchedMaster[]): JoinedTopic[] {
-  const byTopic = new Map<string, { name: TopicName; parts: TopicPart[] }>();
+  const byTopic = new Map<string, { name: QualifiedTopicName; parts: TopicPart[] }>();
   for (const { master, isMissing } of masters.toSorted(byText((one) => one.master.group)))
     for (const topic of master.topics.values()) {
       const name = { cluster: master.cluster, topic: topic.topic };

@@ -7,7 +7,7 @@ import { pushTo } from '../../routing/allocate.ts';
 import type { Reading } from '../readings.ts';
 import { queuesText } from './causes.ts';
 import type { Flow } from './join.ts';
-import type { Loss } from './master-track.ts';
+import type { MessageLoss } from './master-track.ts';
 
 export const LOSS_ALERTS = [
   'offsetBeyondEnd',
@@ -16,7 +16,7 @@ export const LOSS_ALERTS = [
   'rewindUndone',
 ] as const;
 
-function messageOf(name: Loss['name'], flow: Flow, queues: Flow['queues']): string {
+function messageOf(name: MessageLoss['name'], flow: Flow, queues: Flow['queues']): string {
   const { cluster, topic, consumerGroup } = flow;
   const place = `${queuesText(queues)} of topic ${topic}`;
   const count = counted(

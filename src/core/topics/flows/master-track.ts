@@ -3,16 +3,16 @@
  * the sum of the sampling intervals that were observed, so it never includes the time of a failover or an outage.
  */
 import type { ConsumerReading, QueuePosition, Reading, TopicReading } from '../readings.ts';
-import { type CommitWindow, isOverdue, type Lag, NEW_WINDOW, nextWindow } from './commit-window.ts';
+import { type CommitWindow, type ConsumerLag, isOverdue, NEW_WINDOW, nextWindow } from './commit-window.ts';
 import { FLOW_LIMITS } from './limits.ts';
-import { type Meter, metered, NO_METER } from './meter.ts';
+import { metered, NO_METER, type RateMeter } from './meter.ts';
 import { nextRetryTrack, type RetryTrack } from './retries.ts';
 
 type QueueTrack = {
   readonly written: number;
   /** The growth of `written` in the last interval. Null if the two samples cannot be compared. */
   readonly growth: number | null;
-  readonly meter: Meter;
+  readonly meter: RateMeter;
 };
 
 /**
@@ -20,7 +20,7 @@ type QueueTrack = {
  * is out of range, and the next sample then no longer shows the loss. `atMs` and `offset` come from the last sample
  * that showed it.
  */
-export type Loss = {
+export type MessageLoss = {
   readonly name: 'offsetBeyondEnd' | 'messagesDropped' | 'messagesVanished';
   readonly offset: number | null;
   readonly messages: number;
@@ -28,13 +28,13 @@ export type Loss = {
 };
 
 export type PositionTrack = QueuePosition & {
-  readonly loss?: Loss | undefined;
+  readonly loss?: MessageLoss | undefined;
   /**
    * The highest count of acknowledged messages that a sample has shown for the group. It counts from the same origin as
    * the queue's `written`.
    */
   readonly done: number;
-  readonly meter: Meter;
+  readonly meter: RateMeter;
   /** How long messages have waited while the group acknowledged none. */
   readonly stalledMs: number;
   /**
@@ -51,7 +51,7 @@ export type PositionTrack = QueuePosition & {
    * For a group that commits in batches, the backlog just after its last commit. Causes and alerts use it instead of
    * the current backlog, until the next commit is overdue.
    */
-  readonly atCommit?: Lag | undefined;
+  readonly atCommit?: ConsumerLag | undefined;
 };
 
 export type ConsumerTrack = Omit<ConsumerReading, 'queues' | 'retryQueue'> & {
@@ -114,7 +114,7 @@ function nextLoss(
   { offset, fault }: QueuePosition,
   done: number,
   { atMs, isRecreated }: Step,
-): Loss | undefined {
+): MessageLoss | undefined {
   if (offset === undefined) return undefined;
   if (fault?.kind === 'beyondEnd')
     return { name: 'offsetBeyondEnd', offset: fault.offset, messages: 0, atMs };

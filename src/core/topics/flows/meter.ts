@@ -2,11 +2,11 @@
 import { FLOW_LIMITS } from './limits.ts';
 
 /** Pairs of an interval's length and the counter's growth in it, newest first. Flat, because each queue has two. */
-export type Meter = readonly number[];
+export type RateMeter = readonly number[];
 
-export const NO_METER: Meter = [];
+export const NO_METER: RateMeter = [];
 
-export function metered(meter: Meter, intervalMs: number, growth: number): Meter {
+export function metered(meter: RateMeter, intervalMs: number, growth: number): RateMeter {
   let end = 0;
   let spanMs = intervalMs;
   for (; end < meter.length && spanMs < FLOW_LIMITS.rateWindowMs; end += 2) spanMs += meter[end] ?? 0;
@@ -14,7 +14,7 @@ export function metered(meter: Meter, intervalMs: number, growth: number): Meter
 }
 
 /** The growth per second over the newest `intervals`. Null if no interval is known. */
-export function rateOf(meter: Meter, intervals = meter.length): number | null {
+export function rateOf(meter: RateMeter, intervals = meter.length): number | null {
   let spanMs = 0;
   let growth = 0;
   for (let at = 0; at < meter.length && at < 2 * intervals; at += 2) {

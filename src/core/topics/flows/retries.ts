@@ -2,10 +2,10 @@
 import type { Cause, Retries } from '../../primitives/backlog-causes.ts';
 import type { AttemptRates, RetryQueue } from '../readings.ts';
 import { FLOW_LIMITS } from './limits.ts';
-import { type Meter, metered, mostOf, NO_METER, rateOf, sumOf } from './meter.ts';
+import { metered, mostOf, NO_METER, type RateMeter, rateOf, sumOf } from './meter.ts';
 import type { Figures } from './views.ts';
 
-export type RetryTrack = RetryQueue & { readonly writtenMeter: Meter; readonly doneMeter: Meter };
+export type RetryTrack = RetryQueue & { readonly writtenMeter: RateMeter; readonly doneMeter: RateMeter };
 
 /** `intervalMs` is 0 if the counters of the two readings cannot be compared. */
 export function nextRetryTrack(

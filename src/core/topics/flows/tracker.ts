@@ -6,7 +6,7 @@ import { boundsOf } from '../../state/applications/bounds.ts';
 import type { Ownership } from '../../state/applications/ownership.ts';
 import type { Reading, ReadingSource } from '../readings.ts';
 import { failureText } from '../readings.ts';
-import { type Baseline, NO_BASELINE, nextBaseline, usualRate } from './baseline.ts';
+import { NO_BASELINE, nextBaseline, type RateBaseline, usualRate } from './baseline.ts';
 import { FlowHistory, WriteHistory } from './history.ts';
 import { flowKey, type JoinedTopic, joinMasters, topicKey, type WatchedMaster } from './join.ts';
 import { FLOW_LIMITS } from './limits.ts';
@@ -20,8 +20,8 @@ import type {
   HistoryPoint,
   Listed,
   MasterRate,
+  QualifiedTopicName,
   TopicActivity,
-  TopicName,
   WritePoint,
 } from './views.ts';
 
@@ -34,7 +34,7 @@ export class FlowTracker {
   readonly #failed = new Set<string>();
   readonly #histories = new Map<string, FlowHistory>();
   readonly #writeHistories = new Map<string, WriteHistory>();
-  #baselines = new Map<string, Baseline>();
+  #baselines = new Map<string, RateBaseline>();
   #sources: readonly ReadingSource[] = [];
   #watched: readonly WatchedMaster[] = [];
   #topics: readonly JoinedTopic[] = [];
@@ -71,11 +71,11 @@ export class FlowTracker {
     return this.#histories.get(flowKey(name))?.points(nowMs) ?? [];
   }
 
-  writeHistory(name: TopicName, nowMs: number): WritePoint[] {
+  writeHistory(name: QualifiedTopicName, nowMs: number): WritePoint[] {
     return this.#writeHistories.get(topicKey(name))?.points(nowMs) ?? [];
   }
 
-  usualRate(name: TopicName): number | null {
+  usualRate(name: QualifiedTopicName): number | null {
     return usualRate(this.#baselines.get(topicKey(name)) ?? NO_BASELINE);
   }
 

@@ -7,8 +7,8 @@ import type { Reading } from '../readings.ts';
 
 export type Figures = Readonly<Omit<FlowDetail['idcs'][number], 'idc' | 'queues'>>;
 
-export type TopicName = { readonly cluster: string; readonly topic: string };
-export type FlowName = TopicName & { readonly consumerGroup: string };
+export type QualifiedTopicName = { readonly cluster: string; readonly topic: string };
+export type FlowName = QualifiedTopicName & { readonly consumerGroup: string };
 
 export type Owner = Pick<FlowRow, 'application' | 'owner' | 'businessLine'>;
 
@@ -67,7 +67,7 @@ export type MasterRate = {
  * When this node last saw a topic being written and being read. A time is null if the node has seen no such use since
  * it began to watch the topic.
  */
-export type TopicActivity = TopicName & {
+export type TopicActivity = QualifiedTopicName & {
   readonly kind: Reading['kind'];
   readonly writtenMsAgo: number | null;
   readonly readMsAgo: number | null;

@@ -1,12 +1,12 @@
 /** What failovers have done to a message, and what each consumer group of a Stream has done with it. */
 import { commandLine } from '../../primitives/command-line.ts';
-import type { Delivery, MessageLife } from '../../primitives/message-life.ts';
+import type { DeliveryStatus, MessageLife } from '../../primitives/message-life.ts';
 import { isLater } from '../../streams/entry-ids.ts';
 
-export type Fate = Pick<MessageLife, 'fate' | 'fateText' | 'transaction'>;
+export type MessageFate = Pick<MessageLife, 'fate' | 'fateText' | 'transaction'>;
 
 /** For a message that the current master has. `epoch` is the one in which it was written. */
-export function fateAtMaster(epoch: number | null, current: number | null, master: string): Fate {
+export function fateAtMaster(epoch: number | null, current: number | null, master: string): MessageFate {
   if (epoch === null || current === null)
     return { fate: 'stored', fateText: `The current master ${master} has it.` };
   return epoch >= current
@@ -27,7 +27,7 @@ export type KeptTailOf = {
   readonly isLossless: boolean;
 };
 
-export function fateInTail({ recordId, replica, epoch, node, isLossless }: KeptTailOf): Fate {
+export function fateInTail({ recordId, replica, epoch, node, isLossless }: KeptTailOf): MessageFate {
   const promise = isLossless
     ? 'Its producer got no acknowledgement for this write, and may have sent it again.'
     : 'That failover was not proven lossless, so its producer may have got an acknowledgement.';
@@ -37,9 +37,9 @@ export function fateInTail({ recordId, replica, epoch, node, isLossless }: KeptT
 
 export const delivery = (
   consumerGroup: string,
-  state: Delivery['state'],
-  more: Partial<Delivery> = {},
-): Delivery => ({
+  state: DeliveryStatus['state'],
+  more: Partial<DeliveryStatus> = {},
+): DeliveryStatus => ({
   consumerGroup,
   state,
   member: null,
@@ -64,7 +64,7 @@ export type StreamEvidence = {
   readonly owner: string | null;
   readonly startId: string | null;
   readonly lastFailure: string | null;
-  readonly deadLetter: Pick<Delivery, 'member' | 'failures' | 'reason'> | null;
+  readonly deadLetter: Pick<DeliveryStatus, 'member' | 'failures' | 'reason'> | null;
   readonly settled: 'resend' | 'drop' | 'forgotten' | null;
   readonly wasSkippedSince: boolean;
 };
@@ -75,7 +75,7 @@ function whilePending({
   pending,
   owner,
   lastFailure,
-}: StreamEvidence): Delivery | null {
+}: StreamEvidence): DeliveryStatus | null {
   if (pending === null) return null;
   if (!pending.isOfOwner) return delivery(consumerGroup, 'held', { member: pending.consumer });
   const failures = Math.floor((pending.deliveries - 1) / 2);
@@ -91,7 +91,7 @@ const SETTLED = {
   forgotten: ['unknown', 'It was acknowledged, or it was a dead letter that was resent or dropped long ago.'],
 } as const;
 
-export function deliveryOnStreams(evidence: StreamEvidence): Delivery {
+export function deliveryOnStreams(evidence: StreamEvidence): DeliveryStatus {
   const { consumerGroup, entryId, lastDeliveredId, startId, deadLetter, settled } = evidence;
   if (lastDeliveredId === null || isLater(entryId, lastDeliveredId))
     return delivery(consumerGroup, 'waiting');

@@ -6,7 +6,7 @@ import type { SearchQuery } from './views.ts';
  * `near`: the entries around the time in an id. `aside`: what is in no queue, and RocketMQ's index. `range`: every message
  * of a time. `delayed`: the messages that become due in a time. Both ends belong to a step.
  */
-export type Step = {
+export type SearchStep = {
   readonly kind: 'near' | 'aside' | 'range' | 'delayed';
   readonly fromWallMs: number;
   readonly untilWallMs: number;
@@ -58,7 +58,7 @@ export const isWanted = (wanted: Wanted, { id, keys, properties, bodyIncludes }:
 export function stepsOf(
   { text, inBodies, delayed, fromWallMs, untilWallMs }: SearchQuery,
   nowMs: number,
-): Step[] {
+): SearchStep[] {
   if (delayed)
     return [
       { kind: 'delayed', fromWallMs: fromWallMs ?? 0, untilWallMs: untilWallMs ?? Number.MAX_SAFE_INTEGER },
@@ -78,7 +78,7 @@ export function stepsOf(
   // The time in an id says nothing about the messages that quote it.
   if (hasRange || inBodies || high === undefined) return [aside, { kind: 'range', ...range }];
   const sentMs = Number.parseInt(high + low, 16);
-  const near = (fromMs: number, untilMs: number): Step => ({
+  const near = (fromMs: number, untilMs: number): SearchStep => ({
     kind: 'near',
     fromWallMs: Math.max(0, sentMs + fromMs),
     untilWallMs: Math.max(0, sentMs + untilMs),

@@ -62,12 +62,12 @@ export type Counted = { readonly count: number };
 export type SendOrder = PermittedPlaces &
   BodyInputOf<'messageSend'> & { readonly by: string; readonly limitPerSecond: number | null };
 export type Sent = AnswerOf<'messageSend'>;
-export type TailQuery = PermittedPlaces & BodyInputOf<'messageTail'> & { readonly last: number };
+export type TopicTailQuery = PermittedPlaces & BodyInputOf<'messageTail'> & { readonly last: number };
 export type TailPage = AnswerOf<'messageTail'>;
 
 export type MessageViews = {
   messageSend(order: SendOrder): Promise<Result<Sent>>;
-  messageTail(query: TailQuery): Promise<Result<TailPage>>;
+  messageTail(query: TopicTailQuery): Promise<Result<TailPage>>;
   messageSearch(query: SearchQuery): Promise<Result<SearchPage>>;
   messageResend(order: ResendOrder & PermittedPlaces): Promise<Result<Counted>>;
   messageCancel(order: CancelOrder & PermittedPlaces): Promise<Result<Counted>>;

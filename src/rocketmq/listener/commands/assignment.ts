@@ -19,9 +19,9 @@ import { idcOfSet } from '../../../core/state/rocketmq/broker-set-queries.ts';
 import { GOVERNANCE_LEVEL } from '../../../core/state/state-parts.ts';
 import { markOf } from '../../../core/streams/client-ids.ts';
 import { REQUEST, RESPONSE } from '../../wire/codes.ts';
-import { type Answer, failure, notSupported, successBody } from '../answer.ts';
+import { failure, notSupported, type RemotingAnswer, successBody } from '../answer.ts';
 import { whileCurrent } from '../asking.ts';
-import type { Call, ListenerCommand } from '../command.ts';
+import type { ListenerCommand, RemotingCall } from '../command.ts';
 import { requesterSite, textIn } from '../names.ts';
 
 /** The largest request body. It has room for the maximum numbers of queues and members, with long names. */
@@ -46,7 +46,7 @@ function questionIn(body: Buffer): Question | null {
   return queues.length > mostQueues || clientIds.length > mostMembers ? null : { queues, clientIds };
 }
 
-function assign({ listener, request }: Call): Answer {
+function assign({ listener, request }: RemotingCall): RemotingAnswer {
   const state = listener.nodeApi.state();
   // Answer "not supported" until the upgrade is finished, as nodes of an older release do. All members then keep their
   // former allocation strategy, whichever node they ask.

@@ -7,9 +7,9 @@ import type { Command } from '../../../core/state/command.ts';
 import type { MetadataState } from '../../../core/state/state.ts';
 import { REQUEST, RESPONSE } from '../../wire/codes.ts';
 import { jsonBody } from '../../wire/parse.ts';
-import { type Answer, failure, refusalAnswer, SUCCESS, success, successBody } from '../answer.ts';
+import { failure, type RemotingAnswer, refusalAnswer, SUCCESS, success, successBody } from '../answer.ts';
 import { propose, whileCurrent } from '../asking.ts';
-import type { Call, ListenerCommand } from '../command.ts';
+import type { ListenerCommand, RemotingCall } from '../command.ts';
 import type { RocketmqListenerOptions } from '../ports.ts';
 
 /** Encodes one namespace of the key-value configuration as a response body; null if it is empty. */
@@ -20,7 +20,7 @@ export const keyValueTable = (table: ReadonlyMap<string, string> | null | undefi
 
 const NO_KEY = failure(RESPONSE.systemError, 'namespace or key is null');
 
-async function change({ listener }: Call, command: Command): Promise<Answer> {
+async function change({ listener }: RemotingCall, command: Command): Promise<RemotingAnswer> {
   const done = await propose(listener, command);
   return done.ok ? SUCCESS : refusalAnswer(done.refusal);
 }
@@ -136,7 +136,7 @@ const controllerProperties = ({ brokerSets }: MetadataState): Properties => ({
 });
 
 /** Answers with the text of a properties file, under the names that stock RocketMQ servers use. */
-function showProperties({ self, version }: RocketmqListenerOptions, properties: Properties): Answer {
+function showProperties({ self, version }: RocketmqListenerOptions, properties: Properties): RemotingAnswer {
   const lines = Object.entries(properties).flatMap(([name, { value }]) =>
     value === undefined ? [] : [`${name}=${value}\n`],
   );
@@ -163,7 +163,7 @@ function propertiesIn(body: Buffer): readonly (readonly [name: string, value: st
  * Answers a request to update properties, without changing any. It succeeds if they already have the wanted values, so
  * that scripts for stock servers keep working. Otherwise the error says what to do instead.
  */
-function answerUpdate(body: Buffer, properties: Properties): Answer {
+function answerUpdate(body: Buffer, properties: Properties): RemotingAnswer {
   if (body.length > UPDATE_LIMITS.bytes) return failure(RESPONSE.noPermission, NOT_HERE);
   const advice = propertiesIn(body).flatMap(([name, wanted]) => {
     const property = Object.hasOwn(properties, name) ? properties[name] : undefined;

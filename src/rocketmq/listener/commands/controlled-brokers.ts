@@ -5,9 +5,9 @@ import type { Broker } from '../../../core/state/rocketmq/broker-set-state.ts';
 import type { MetadataState } from '../../../core/state/state.ts';
 import { REQUEST, RESPONSE } from '../../wire/codes.ts';
 import { encodeSyncStateSet } from '../../wire/messages/broker.ts';
-import { type Answer, controllerRefusal, failure, refusalAnswer, success } from '../answer.ts';
+import { controllerRefusal, failure, type RemotingAnswer, refusalAnswer, success } from '../answer.ts';
 import { propose, readBarrier } from '../asking.ts';
-import type { Call, ListenerCommand, ListenerView, NowOrLater } from '../command.ts';
+import type { ListenerCommand, NowOrLater, RemotingCall, RocketmqListenerView } from '../command.ts';
 import {
   addressIn,
   brokerSite,
@@ -31,7 +31,7 @@ type Claim = SetNames & Pick<Broker, 'address'> & { readonly brokerId: number };
  * the old address. Returns null if this node gets no heartbeats from such a broker.
  */
 function livingHolder(
-  { nodeApi, knownBrokers }: Pick<ListenerView, 'nodeApi' | 'knownBrokers'>,
+  { nodeApi, knownBrokers }: Pick<RocketmqListenerView, 'nodeApi' | 'knownBrokers'>,
   { name, brokerId, address }: Claim,
 ): string | null {
   for (const set of nodeApi.state().brokerSets.values()) {
@@ -60,7 +60,7 @@ type Registering = SetNames & Pick<Broker, 'address' | 'site'> & { readonly brok
  */
 export const registerControlledBroker: ListenerCommand = {
   code: REQUEST.controllerRegisterBroker,
-  run: async (call: Call): Promise<Answer> => {
+  run: async (call: RemotingCall): Promise<RemotingAnswer> => {
     const { listener, request } = call;
     const { fields } = request;
     const names = setNames(textIn(fields, 'clusterName'), textIn(fields, 'brokerName'));
@@ -98,7 +98,7 @@ function isKnown(state: MetadataState, { cluster, name, brokerId, address, site 
   return set?.cluster === cluster && broker?.address === address && broker.site === site;
 }
 
-function answerTo(state: MetadataState, { cluster, name, brokerId }: Registering): Answer {
+function answerTo(state: MetadataState, { cluster, name, brokerId }: Registering): RemotingAnswer {
   const set = state.brokerSets.get(name);
   if (set === undefined) return failure(NEEDS_TO_APPLY, `no broker set ${name} is known`);
   const hasMasterToFollow = set.master !== null && set.master !== brokerId;
@@ -116,7 +116,7 @@ const FIRST_ID = 1;
  */
 export const getNextBrokerId: ListenerCommand = {
   code: REQUEST.controllerGetNextBrokerId,
-  run: async ({ listener, request: { fields } }: Call): Promise<Answer> => {
+  run: async ({ listener, request: { fields } }: RemotingCall): Promise<RemotingAnswer> => {
     const names = setNames(textIn(fields, 'clusterName'), textIn(fields, 'brokerName'));
     if (!names.ok) return refusalAnswer(names.refusal);
     const barrier = await readBarrier(listener);
@@ -130,7 +130,7 @@ export const getNextBrokerId: ListenerCommand = {
 /** 1013: a broker applies for the id that it was told, which it then keeps for good. */
 export const applyBrokerId: ListenerCommand = {
   code: REQUEST.controllerApplyBrokerId,
-  run: async (call: Call): Promise<Answer> => {
+  run: async (call: RemotingCall): Promise<RemotingAnswer> => {
     const { listener, request } = call;
     const { fields } = request;
     const names = setNames(textIn(fields, 'clusterName'), textIn(fields, 'brokerName'));
@@ -159,7 +159,7 @@ export const applyBrokerId: ListenerCommand = {
 const TIMEOUT_MS = 10_000;
 const PRIORITY = 2_147_483_647;
 
-const HEARD: Answer = { code: RESPONSE.success, remark: 'Heart beat success' };
+const HEARD: RemotingAnswer = { code: RESPONSE.success, remark: 'Heart beat success' };
 
 /**
  * 904, by default once a second: a broker's heartbeat, to a name server or, with more fields, to a controller. The
@@ -167,7 +167,7 @@ const HEARD: Answer = { code: RESPONSE.success, remark: 'Heart beat success' };
  * is known by that id at that address. Otherwise an unknown server could pose as a dead master and prevent its
  * replacement.
  */
-function heartbeat(call: Call): NowOrLater<Answer> {
+function heartbeat(call: RemotingCall): NowOrLater<RemotingAnswer> {
   const { listener, channel } = call;
   const { fields } = call.request;
   const names = setNames(textIn(fields, 'clusterName'), textIn(fields, 'brokerName'));

@@ -16,9 +16,9 @@ import { decodeBrokerNames, decodeSyncStateSet, encodeSyncStateSet } from '../..
 import { jsonBody } from '../../wire/parse.ts';
 import type { FieldValue } from '../../wire/remoting-command.ts';
 import {
-  type Answer,
   controllerRefusal,
   failure,
+  type RemotingAnswer,
   refusalAnswer,
   SUCCESS,
   success,
@@ -26,7 +26,7 @@ import {
   unreadable,
 } from '../answer.ts';
 import { askLeader, propose, whileCurrent } from '../asking.ts';
-import type { Call, ListenerCommand, ListenerView } from '../command.ts';
+import type { ListenerCommand, RemotingCall, RocketmqListenerView } from '../command.ts';
 import { brokerNameIn, flagIn, setNames, textIn, wholeIn } from '../names.ts';
 
 type Values = Readonly<Record<string, FieldValue>>;
@@ -60,14 +60,14 @@ const memberGroup = ({ brokers, cluster, name }: BrokerSet) => ({
   cluster,
 });
 
-const isDesignated = (fields: Call['request']['fields']): boolean =>
+const isDesignated = (fields: RemotingCall['request']['fields']): boolean =>
   flagIn(fields, 'designateElect') ?? false;
 
 /** 1002: a broker that found no master asks to become master, or an operator's tool names one. */
 export const electMaster: ListenerCommand = {
   code: REQUEST.controllerElectMaster,
   operatorAction: ({ request }) => (isDesignated(request.fields) ? 'designate a master' : null),
-  run: async ({ listener, channel, request: { fields } }: Call): Promise<Answer> => {
+  run: async ({ listener, channel, request: { fields } }: RemotingCall): Promise<RemotingAnswer> => {
     const brokerName = textIn(fields, 'brokerName');
     // Tools may leave the cluster out; the name alone is unique.
     const known = listener.nodeApi.state().brokerSets.get(groupName(brokerName));
@@ -166,7 +166,7 @@ function mayBeOf(broker: Broker, host: string, { brokers }: BrokerSet): boolean 
  * got this answer: a new master that the leader cannot notify depends on the true answer, so no connection
  * may be denied it for ever.
  */
-function stoppingAnswer({ listener, channel }: Call, set: BrokerSet): Answer | null {
+function stoppingAnswer({ listener, channel }: RemotingCall, set: BrokerSet): RemotingAnswer | null {
   const state = listener.nodeApi.state();
   const said = listener.knownBrokers.saidOn(channel.id, set.name);
   // Before its first heartbeat a connection does not show which broker it belongs to.
@@ -187,7 +187,7 @@ function stoppingAnswer({ listener, channel }: Call, set: BrokerSet): Answer | n
 }
 
 /** Reports a poll (1004) to the node, which measures how often the broker on this connection polls for its role. */
-function notePoll({ listener, channel }: Call, { cluster, name, brokers }: BrokerSet): void {
+function notePoll({ listener, channel }: RemotingCall, { cluster, name, brokers }: BrokerSet): void {
   const address = brokers.get(listener.knownBrokers.saidOn(channel.id, name)?.brokerId ?? NO_BROKER)?.address;
   if (address !== undefined)
     listener.nodeApi.brokerHeard({ cluster, name, address, channel: channel.id, what: 'polled' });
@@ -226,7 +226,7 @@ export const getSyncStateData: ListenerCommand = {
   }),
 };
 
-function replicasInfo(listener: ListenerView, set: BrokerSet): object {
+function replicasInfo(listener: RocketmqListenerView, set: BrokerSet): object {
   const { cluster, name, brokers, masterEpoch, syncStateSet, syncStateSetEpoch } = set;
   const view = ({ id, address }: Broker): object => ({
     brokerName: name,
@@ -275,41 +275,43 @@ const REFUSED = RESPONSE.controllerInvalidCleanBrokerMetadata;
 export const cleanBrokerData: ListenerCommand = {
   code: REQUEST.cleanBrokerData,
   operatorAction: () => 'remove brokers',
-  run: whileCurrent(async ({ listener, channel, request: { fields } }: Call): Promise<Answer> => {
-    const name = brokerNameIn(textIn(fields, 'brokerName'));
-    if (!name.ok) return refusalAnswer(name.refusal, {}, REFUSED);
-    const set = listener.nodeApi.state().brokerSets.get(name.value);
-    if (set === undefined) return failure(REFUSED, `no broker set ${name.value} is known`);
-    const idsText = textIn(fields, 'brokerControllerIdsToClean').trim();
-    const brokerIds =
-      idsText === ''
-        ? null
-        : idsText
-            .split(';')
-            .filter((id) => id.trim() !== '')
-            .map(Number);
-    if (brokerIds?.some((id) => !Number.isSafeInteger(id) || id < 1) === true)
-      return failure(REFUSED, 'brokerControllerIdsToClean are ids of brokers, separated by semicolons');
-    const insists = flagIn(fields, 'isCleanLivingBroker') ?? false;
-    const why = insists ? null : whyNotClean(listener, set, brokerIds);
-    if (why !== null) return failure(REFUSED, why);
-    const takesMaster = set.master !== null && (brokerIds?.includes(set.master) ?? true);
-    const done = await propose(listener, {
-      type: 'brokerSet.clean',
-      name: name.value,
-      brokerIds,
-      ...(insists && takesMaster && { evenWithMaster: true }),
-      by: `a tool at ${channel.host}`,
-      wallMs: listener.clock.now().wallMs,
-    });
-    return done.ok ? SUCCESS : controllerRefusal(done.refusal, CLEAN_CODES, REFUSED);
-  }),
+  run: whileCurrent(
+    async ({ listener, channel, request: { fields } }: RemotingCall): Promise<RemotingAnswer> => {
+      const name = brokerNameIn(textIn(fields, 'brokerName'));
+      if (!name.ok) return refusalAnswer(name.refusal, {}, REFUSED);
+      const set = listener.nodeApi.state().brokerSets.get(name.value);
+      if (set === undefined) return failure(REFUSED, `no broker set ${name.value} is known`);
+      const idsText = textIn(fields, 'brokerControllerIdsToClean').trim();
+      const brokerIds =
+        idsText === ''
+          ? null
+          : idsText
+              .split(';')
+              .filter((id) => id.trim() !== '')
+              .map(Number);
+      if (brokerIds?.some((id) => !Number.isSafeInteger(id) || id < 1) === true)
+        return failure(REFUSED, 'brokerControllerIdsToClean are ids of brokers, separated by semicolons');
+      const insists = flagIn(fields, 'isCleanLivingBroker') ?? false;
+      const why = insists ? null : whyNotClean(listener, set, brokerIds);
+      if (why !== null) return failure(REFUSED, why);
+      const takesMaster = set.master !== null && (brokerIds?.includes(set.master) ?? true);
+      const done = await propose(listener, {
+        type: 'brokerSet.clean',
+        name: name.value,
+        brokerIds,
+        ...(insists && takesMaster && { evenWithMaster: true }),
+        by: `a tool at ${channel.host}`,
+        wallMs: listener.clock.now().wallMs,
+      });
+      return done.ok ? SUCCESS : controllerRefusal(done.refusal, CLEAN_CODES, REFUSED);
+    },
+  ),
 };
 
 const CLEAN_CODES = { unknownBrokerSet: REFUSED, invalidReplicas: REFUSED } as const;
 
 function whyNotClean(
-  { knownBrokers }: ListenerView,
+  { knownBrokers }: RocketmqListenerView,
   { cluster, name, master, brokers }: BrokerSet,
   brokerIds: readonly number[] | null,
 ): string | null {

@@ -7,7 +7,7 @@ import { REQUEST, RESPONSE } from '../../wire/codes.ts';
 import { encodeSyncStateSet } from '../../wire/messages/broker.ts';
 import { failure, success } from '../answer.ts';
 import { propose, whileCurrent } from '../asking.ts';
-import type { Call, ListenerCommand } from '../command.ts';
+import type { ListenerCommand, RemotingCall } from '../command.ts';
 import { flagIn, textIn, wholeIn } from '../names.ts';
 
 /**
@@ -15,7 +15,7 @@ import { flagIn, textIn, wholeIn } from '../names.ts';
  * plug-in marks every heartbeat, so the first heartbeat after a restart also shows that the plug-in is gone. If the
  * proposal fails, the next heartbeat repeats it.
  */
-export function notePlugIn(call: Call, { name }: BrokerSet, broker: Broker): Promise<unknown> | null {
+export function notePlugIn(call: RemotingCall, { name }: BrokerSet, broker: Broker): Promise<unknown> | null {
   const { listener, request } = call;
   if (listener.nodeApi.state().featureLevel < PLUG_IN_LEVEL) return null;
   const hasPlugIn = flagIn(request.fields, 'polluxPlugIn') === true;

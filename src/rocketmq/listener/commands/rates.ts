@@ -15,8 +15,8 @@ import { RETRY_PREFIX } from '../../../core/state/rocketmq/topic-queries.ts';
 import { GOVERNANCE_LEVEL } from '../../../core/state/state-parts.ts';
 import { type RateShare, type RateUse, REPORT_LIMITS } from '../../../core/streams/session-messages.ts';
 import { REQUEST, RESPONSE } from '../../wire/codes.ts';
-import { type Answer, failure, notSupported, successBody } from '../answer.ts';
-import type { Call, ListenerCommand } from '../command.ts';
+import { failure, notSupported, type RemotingAnswer, successBody } from '../answer.ts';
+import type { ListenerCommand, RemotingCall } from '../command.ts';
 import { textIn } from '../names.ts';
 
 const LINE = /^(\S{1,255})(?: (\d{1,9}(?:\.\d{1,9})?) (true|false) (\d{1,9}(?:\.\d{1,9})?))?$/;
@@ -65,13 +65,17 @@ function refusedSendsIn(body: Buffer, limited: ReturnType<typeof limitedTopicsOn
   return reports;
 }
 
-async function askLeader({ listener }: Call, request: Omit<RateRequest, 'type'>): Shares {
+async function askLeader({ listener }: RemotingCall, request: Omit<RateRequest, 'type'>): Shares {
   const reply = await listener.nodeApi.submit({ type: 'rateShares', ...request });
   return reply.ok ? accepted(reply.value.kind === 'rateShares' ? reply.value.shares : []) : reply;
 }
 
 /** Undefined for an older library, and for a client whose topics are on no broker. */
-function clientOf({ listener, request }: Call, isProducer: boolean, { names }: Uses): JavaCaller | undefined {
+function clientOf(
+  { listener, request }: RemotingCall,
+  isProducer: boolean,
+  { names }: Uses,
+): JavaCaller | undefined {
   const { topicQueues, namedSets } = listener.nodeApi.state();
   const [group = '', calls = '', slowCalls = ''] = ['group', 'calls', 'slowCalls'].map((name) =>
     textIn(request.fields, name),
@@ -85,7 +89,7 @@ function clientOf({ listener, request }: Call, isProducer: boolean, { names }: U
   return { role, cluster, group, topics, calls: Number(calls), slowCalls: Number(slowCalls) };
 }
 
-async function sharesOfClient(call: Call, uses: Uses): Shares {
+async function sharesOfClient(call: RemotingCall, uses: Uses): Shares {
   const { fields } = call.request;
   const client = textIn(fields, 'client');
   const kind = textIn(fields, 'kind');
@@ -105,7 +109,7 @@ async function sharesOfClient(call: Call, uses: Uses): Shares {
  * A broker gets a share of every limited topic of its set, so that it limits from the first send on, also as a new master. Only the
  * topics that it reports as in use take from the shares of others.
  */
-async function sharesOfBroker(call: Call, address: string, { names, rates }: Uses): Shares {
+async function sharesOfBroker(call: RemotingCall, address: string, { names, rates }: Uses): Shares {
   const { gate, nodeApi } = call.listener;
   // The broker drops each limit that the answer lacks.
   if (!(await gate.whenCurrent()))
@@ -132,7 +136,7 @@ async function sharesOfBroker(call: Call, address: string, { names, rates }: Use
   );
 }
 
-async function share(call: Call): Promise<Answer> {
+async function share(call: RemotingCall): Promise<RemotingAnswer> {
   const { listener, request } = call;
   if (listener.nodeApi.state().featureLevel < GOVERNANCE_LEVEL) return notSupported(request.code);
   const broker = textIn(request.fields, 'broker');

@@ -9,9 +9,17 @@ import { REQUEST, RESPONSE } from '../../wire/codes.ts';
 import { BODY_CHECKSUM } from '../../wire/headers.ts';
 import { bodyChecksum, decodeDataVersion } from '../../wire/messages/registration.ts';
 import { jsonBody } from '../../wire/parse.ts';
-import { type Answer, failure, refusalAnswer, SUCCESS, success, successBody, unreadable } from '../answer.ts';
+import {
+  failure,
+  type RemotingAnswer,
+  refusalAnswer,
+  SUCCESS,
+  success,
+  successBody,
+  unreadable,
+} from '../answer.ts';
 import { notCurrent, propose, whileCurrent } from '../asking.ts';
-import { andThen, type Call, type ListenerCommand, type NowOrLater } from '../command.ts';
+import { andThen, type ListenerCommand, type NowOrLater, type RemotingCall } from '../command.ts';
 import {
   brokerSite,
   flagIn,
@@ -28,7 +36,7 @@ import { keyValueTable } from './configuration.ts';
 /** The default for a broker that states no heartbeat timeout. */
 const TIMEOUT_MS = 120_000;
 
-function headerOf(call: Call): Result<RegistrationHeader> {
+function headerOf(call: RemotingCall): Result<RegistrationHeader> {
   const { fields, version } = call.request;
   const names = setNames(textIn(fields, 'clusterName'), textIn(fields, 'brokerName'));
   if (!names.ok) return names;
@@ -58,7 +66,7 @@ function headerOf(call: Call): Result<RegistrationHeader> {
 }
 
 /** The checksum in the header; null if the broker has computed none. */
-function saidChecksum({ request }: Call): number | null {
+function saidChecksum({ request }: RemotingCall): number | null {
   const said = Number(request.fields.get(BODY_CHECKSUM) ?? 0);
   return said === 0 ? null : said;
 }
@@ -84,7 +92,7 @@ export const registerBroker: ListenerCommand = {
   },
 };
 
-function registerAndAnswer(call: Call, outline: Outline): NowOrLater<Answer> {
+function registerAndAnswer(call: RemotingCall, outline: Outline): NowOrLater<RemotingAnswer> {
   return andThen(register(call, outline), (registered) => {
     if (!registered.ok && registered.refusal.code !== 'staleRegistration')
       return failedAnswer(registered.refusal);
@@ -103,7 +111,7 @@ const VERDICT_WAIT_MS = 2_500;
 const VERDICT_POLL_MS = 50;
 
 /** A slave that the nodes cannot reach would otherwise get the master's address only with its next registration. */
-async function answerAfterVerdict(call: Call, header: RegistrationHeader): Promise<Answer> {
+async function answerAfterVerdict(call: RemotingCall, header: RegistrationHeader): Promise<RemotingAnswer> {
   const { clock, timers, nodeApi } = call.listener;
   const untilMs = clock.now().monotonicMs + VERDICT_WAIT_MS;
   while (awaitsVerdict(nodeApi.state(), header.name, header.address) && clock.now().monotonicMs < untilMs)
@@ -111,7 +119,7 @@ async function answerAfterVerdict(call: Call, header: RegistrationHeader): Promi
   return answerTo(call, header);
 }
 
-const failedAnswer = (refusal: Refusal): Answer =>
+const failedAnswer = (refusal: Refusal): RemotingAnswer =>
   refusal.code === 'singleTopicRegistration'
     ? failure(RESPONSE.systemError, 'register broker failed')
     : refusalAnswer(refusal);
@@ -120,7 +128,10 @@ const failedAnswer = (refusal: Refusal): Answer =>
  * The answer to a registration. It tells a slave the elected master, even if that master has not registered in its new
  * role yet. A master that was just elected and registers as a slave must not be told to follow itself.
  */
-function answerTo({ listener }: Call, { name, address, brokerId }: RegistrationHeader): Answer {
+function answerTo(
+  { listener }: RemotingCall,
+  { name, address, brokerId }: RegistrationHeader,
+): RemotingAnswer {
   const state = listener.nodeApi.state();
   const master = brokerId === 0 ? null : masterAddressesOf(state, name, address);
   const isOther = master !== null && master.address !== address;

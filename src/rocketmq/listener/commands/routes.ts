@@ -25,9 +25,9 @@ import { REQUEST, RESPONSE, type RequestCode } from '../../wire/codes.ts';
 import { encodeFastjson, type NumberKeys } from '../../wire/fastjson.ts';
 import { jsonBody } from '../../wire/parse.ts';
 import { type RemotingCommand, readsStandardJson } from '../../wire/remoting-command.ts';
-import { type Answer, failure, successBody } from '../answer.ts';
+import { failure, type RemotingAnswer, successBody } from '../answer.ts';
 import { whileCurrent } from '../asking.ts';
-import type { Call, ListenerCommand } from '../command.ts';
+import type { ListenerCommand, RemotingCall } from '../command.ts';
 import { flagIn, requesterSite, textIn, zoneIn } from '../names.ts';
 
 /**
@@ -102,7 +102,7 @@ const NO_SUCH_TOPIC = failure(
 /** 105: the route of a topic, as seen from the IDC of the client. Its answer is cached. */
 export const getRoute: ListenerCommand = {
   code: REQUEST.getRouteInfoByTopic,
-  run: whileCurrent(({ listener, channel, request }: Call): Answer => {
+  run: whileCurrent(({ listener, channel, request }: RemotingCall): RemotingAnswer => {
     const topic = textIn(request.fields, 'topic');
     if (topic.length > LIMITS.rocketmqTopicCharacters) return NO_SUCH_TOPIC;
     const state = listener.nodeApi.state();
@@ -132,7 +132,7 @@ const keyOf = (
  * The answer to a route query. A missing route is an error, as on a stock server. An empty route would make clients
  * forget the one that they have.
  */
-function routeAnswer(state: MetadataState, query: RouteQuery): Answer {
+function routeAnswer(state: MetadataState, query: RouteQuery): RemotingAnswer {
   const route = routeOfTopic(state, query.topic, query.viewer);
   return route.ok
     ? successBody(routeBody(withActingMasters(route.value), query))
@@ -151,7 +151,7 @@ export const getClusterInfo: ListenerCommand = {
   }),
 };
 
-function clusterInfo(state: MetadataState, numberKeys: NumberKeys): Answer {
+function clusterInfo(state: MetadataState, numberKeys: NumberKeys): RemotingAnswer {
   const { sets, clusters } = clusterInfoOf(state);
   const brokerAddrTable = new Map(sets.map((set) => [set.name, brokerData(set)]));
   return successBody(encodeFastjson({ brokerAddrTable, clusterAddrTable: clusters }, numberKeys));

@@ -9,16 +9,16 @@ import { checkMayCreate } from '../../../core/state/applications/ownership.ts';
 import { isSystemTopic, requireRocketmqTopic } from '../../../core/state/rocketmq/topic-queries.ts';
 import { REQUEST, RESPONSE, type RequestCode } from '../../wire/codes.ts';
 import { decodeTopicQueues } from '../../wire/messages/topics.ts';
-import { type Answer, failure, refusalAnswer, SUCCESS, success, unreadable } from '../answer.ts';
+import { failure, type RemotingAnswer, refusalAnswer, SUCCESS, success, unreadable } from '../answer.ts';
 import { propose } from '../asking.ts';
-import type { Call, ListenerCommand } from '../command.ts';
+import type { ListenerCommand, RemotingCall } from '../command.ts';
 import { brokerNameIn, textIn, topicIn } from '../names.ts';
 
 /** 216: removes a topic from the routes of one cluster, or of all. */
 export const deleteTopic: ListenerCommand = {
   code: REQUEST.deleteTopicInNamesrv,
   operatorAction: () => 'delete a topic',
-  run: async ({ listener, request: { fields } }: Call): Promise<Answer> => {
+  run: async ({ listener, request: { fields } }: RemotingCall): Promise<RemotingAnswer> => {
     const topic = topicIn(textIn(fields, 'topic'));
     if (!topic.ok) return refusalAnswer(topic.refusal);
     const cluster = textIn(fields, 'clusterName');
@@ -35,7 +35,7 @@ export const deleteTopic: ListenerCommand = {
  * Whether a broker sent the request. One that has just reconnected has not identified itself yet, so any connection
  * from a registered broker's host counts as well.
  */
-function isFromBroker({ listener, channel }: Call): boolean {
+function isFromBroker({ listener, channel }: RemotingCall): boolean {
   if (listener.knownBrokers.isOfBroker(channel.id)) return true;
   const host = channel.host.replace(/^::ffff:/, '');
   return [...listener.nodeApi.state().registrations.keys()].some(
@@ -47,7 +47,7 @@ function isFromBroker({ listener, channel }: Call): boolean {
 export const registerTopic: ListenerCommand = {
   code: REQUEST.registerTopicInNamesrv,
   operatorAction: (call) => (isFromBroker(call) ? null : 'register a topic'),
-  run: async ({ listener, request: { fields, body } }: Call): Promise<Answer> => {
+  run: async ({ listener, request: { fields, body } }: RemotingCall): Promise<RemotingAnswer> => {
     const topic = topicIn(textIn(fields, 'topic'));
     if (!topic.ok) return refusalAnswer(topic.refusal);
     const state = listener.nodeApi.state();

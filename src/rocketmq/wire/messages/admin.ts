@@ -34,7 +34,7 @@ const topicConfigSchema = z.object({
   /** RocketMQ 4 sends no attributes. */
   attributes: z.record(z.string(), z.string()).nullish(),
 });
-export type TopicConfig = z.output<typeof topicConfigSchema>;
+export type ListedTopicConfig = z.output<typeof topicConfigSchema>;
 
 export const allTopicsSchema = z.object({ topicConfigTable: tableOf(topicConfigSchema) });
 

@@ -3,7 +3,7 @@
  * cannot advance until the letter is stored.
  */
 import { isKafkaError, type KafkaClient, orThrow } from '../../../brokers/kafka/client/kafka-client.ts';
-import { encodeLetter, type Failure, type Original } from '../../../brokers/kafka/client/letters.ts';
+import { encodeLetter, type HandlerFailure, type Original } from '../../../brokers/kafka/client/letters.ts';
 import { produce } from '../../../brokers/kafka/client/partitions.ts';
 import { bytesOf, deadLetterTopic, type KafkaRecord } from '../../../brokers/kafka/client/records.ts';
 import { DECOMPRESSION_LIMITS } from '../../../core/primitives/decompression-limits.ts';
@@ -15,7 +15,7 @@ type WriteSettings = Parameters<typeof produce>[2];
  * Builds a truncated dead letter. It keeps the original's offset, so that a resend can read the whole record from the
  * topic.
  */
-function cutLetter(original: Original, { reason, attempts }: Failure): KafkaRecord {
+function cutLetter(original: Original, { reason, attempts }: HandlerFailure): KafkaRecord {
   const { cutLetterBytes: kept } = KAFKA_LIMITS;
   const { key, value } = original.record;
   const record = {
@@ -35,7 +35,7 @@ export async function storeDeadLetter(
   settings: WriteSettings,
   consumerGroup: string,
   original: Original,
-  failure: Failure,
+  failure: HandlerFailure,
 ): Promise<void> {
   // Always write to the first partition. The nodes read no other, even if an adopted dead-letter topic has several.
   const partition = orThrow((await client.partitionsOf(deadLetterTopic(consumerGroup)))[0]);

@@ -35,7 +35,7 @@ type Cursor = {
   retryAtMs: number;
 };
 
-export type Taken = {
+export type TakenRecord = {
   readonly partition: number;
   readonly record: StoredRecord;
   acknowledge(): void;
@@ -115,8 +115,8 @@ export class Fetcher {
    * Takes up to `count` records from the partitions in turn, so that the handlers of an ordered topic can work on all
    * partitions in parallel.
    */
-  take(count: number): Taken[] {
-    const taken: Taken[] = [];
+  take(count: number): TakenRecord[] {
+    const taken: TakenRecord[] = [];
     // The loop also visits the cursors that it has moved to the end.
     for (const cursor of this.#isStopped ? [] : this.#cursors) {
       if (taken.length >= count) break;

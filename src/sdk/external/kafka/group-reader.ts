@@ -11,8 +11,8 @@ import { isLoginRefusal, type KafkaLibrary } from '../../../brokers/kafka/client
 import { pauseMs } from '../../../core/primitives/instant.ts';
 import { pause } from '../../limits.ts';
 import { EXTERNAL_LIMITS } from '../port.ts';
-import { Fetcher, type Taken } from './fetcher.ts';
-import { Membership, needsRejoin } from './membership.ts';
+import { Fetcher, type TakenRecord } from './fetcher.ts';
+import { KafkaMembership, needsRejoin } from './membership.ts';
 import { KAFKA_LIMITS } from './settings.ts';
 
 /** Waits for `work`, but no longer than `timeoutMs`, and ignores its failure. */
@@ -55,7 +55,7 @@ export class GroupReader {
   readonly #place: GroupAndTopic;
   readonly #listener: ReaderListener;
   readonly #client: KafkaClient;
-  readonly #membership: Membership;
+  readonly #membership: KafkaMembership;
   readonly #closing = new AbortController();
   #fetcher: Fetcher | null = null;
   /** The time at which the last successful heartbeat was sent. */
@@ -69,12 +69,12 @@ export class GroupReader {
     this.#client = client;
     this.#place = place;
     this.#listener = listener;
-    this.#membership = new Membership(this.#client, place.consumerGroup, place.topic);
+    this.#membership = new KafkaMembership(this.#client, place.consumerGroup, place.topic);
     void this.#repeat(KAFKA_LIMITS.commitMs, () => this.#keepMembership());
     void this.#repeat(KAFKA_LIMITS.heartbeatMs / 2, this.#metadataWatch());
   }
 
-  take(count: number): Taken[] {
+  take(count: number): TakenRecord[] {
     // After the session's timeout, the coordinator may have given the partitions to another member.
     if (performance.now() - this.#confirmedMs >= KAFKA_LIMITS.sessionMs) return [];
     return this.#fetcher?.take(count) ?? [];

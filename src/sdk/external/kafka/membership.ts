@@ -13,7 +13,7 @@ import {
   type KafkaClient,
   KafkaError,
   orThrow,
-  type Target,
+  type RequestTarget,
 } from '../../../brokers/kafka/client/kafka-client.ts';
 import { KAFKA_LIMITS } from './settings.ts';
 
@@ -34,11 +34,11 @@ export const needsRejoin = (error: unknown): boolean =>
     'MEMBER_ID_REQUIRED',
   );
 
-export class Membership {
+export class KafkaMembership {
   readonly #client: KafkaClient;
   readonly #group: string;
   readonly #topic: string;
-  #coordinator: Target | null = null;
+  #coordinator: RequestTarget | null = null;
   #memberId = '';
   #generation = -1;
   /** The number of partitions that this member has assigned, by topic. Empty unless it is the group's leader. */
@@ -161,7 +161,7 @@ export class Membership {
     orThrow(error);
   }
 
-  async #atCoordinator<Value>(request: (coordinator: Target) => Promise<Value>): Promise<Value> {
+  async #atCoordinator<Value>(request: (coordinator: RequestTarget) => Promise<Value>): Promise<Value> {
     try {
       this.#coordinator ??= await coordinatorOf(this.#client, this.#group);
       return await request(this.#coordinator);

@@ -14,12 +14,12 @@ import { resentGroup, resentTopic } from '../../../brokers/kafka/client/records.
 import { pauseMs } from '../../../core/primitives/instant.ts';
 import { pause } from '../../limits.ts';
 import type { SourcePlace } from '../port.ts';
-import type { Taken } from './fetcher.ts';
+import type { TakenRecord } from './fetcher.ts';
 import { GroupReader, type ReaderListener } from './group-reader.ts';
 import { KAFKA_LIMITS } from './settings.ts';
 
 type Listener = Omit<ReaderListener, 'onFailure'>;
-type Resent = { readonly taken: Taken; readonly original: Original };
+type Resent = { readonly taken: TakenRecord; readonly original: Original };
 
 /**
  * Tests with a fetch whether this client may read the topic. Joining the group proves nothing, because Kafka allows

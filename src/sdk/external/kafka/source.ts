@@ -8,7 +8,7 @@ import { partsOf } from '../../../brokers/kafka/client/records.ts';
 import { accepted } from '../../../core/primitives/refusal.ts';
 import type { ExternalOptions, Fetched, OpenSource, Source, SourcePlace, SourceReader } from '../port.ts';
 import { storeDeadLetter } from './dead-letter.ts';
-import type { Taken } from './fetcher.ts';
+import type { TakenRecord } from './fetcher.ts';
 import { GroupReader, type ReaderListener } from './group-reader.ts';
 import { ResentReader } from './resent-reader.ts';
 import { KAFKA_LIMITS, settingsOf } from './settings.ts';
@@ -103,7 +103,7 @@ class KafkaSource implements Source {
     this.#reader.tell({ code: isLasting ? 'brokerRefused' : 'brokerUnreachable', message });
   }
 
-  #fetchedOf(taken: Taken, original: Original): Fetched {
+  #fetchedOf(taken: TakenRecord, original: Original): Fetched {
     const { id, queue, offset, bornWallMs, record } = original;
     const { key, body, properties } = partsOf(record);
     const putAside = async (reason: string, attempts: number): Promise<void> => {

@@ -10,11 +10,11 @@ import { cannotText } from '../../../core/primitives/broker-kinds.ts';
 import { groupBy } from '../../../core/primitives/lists.ts';
 import {
   type ExternalAttempt,
+  type ExternalMessage,
   type ExternalOptions,
-  type Outgoing,
-  type Place,
+  type ExternalTopicPlace,
+  type ExternalWriter,
   refusedAttempt,
-  type Writer,
 } from '../port.ts';
 import { KAFKA_LIMITS, settingsOf } from './settings.ts';
 
@@ -46,8 +46,8 @@ function takeBatch(waiting: Waiting[], maxBytes: number): Waiting[] {
   return waiting.splice(0, end < 0 ? waiting.length : end);
 }
 
-export class KafkaWriter implements Writer {
-  readonly #place: Place;
+export class KafkaWriter implements ExternalWriter {
+  readonly #place: ExternalTopicPlace;
   readonly #settings: ReturnType<typeof settingsOf>;
   /** The sends that have no partition yet. While there are any, `#route` is under way. */
   readonly #unrouted: Waiting[] = [];
@@ -58,12 +58,12 @@ export class KafkaWriter implements Writer {
   #isClosed = false;
   #turn = 0;
 
-  constructor(place: Place, options: ExternalOptions) {
+  constructor(place: ExternalTopicPlace, options: ExternalOptions) {
     this.#place = place;
     this.#settings = settingsOf(options);
   }
 
-  write(messages: readonly Outgoing[]): Promise<ExternalAttempt>[] {
+  write(messages: readonly ExternalMessage[]): Promise<ExternalAttempt>[] {
     return messages.map(async (message): Promise<ExternalAttempt> => {
       if (message.delayMs > 0) {
         const why = `Topic ${this.#place.topic}: ${cannotText('kafka', 'delay')}`;

@@ -4,7 +4,7 @@ import { ClientWeek, type VersionRules } from '../../../../src/core/applications
 import type { ClientRow } from '../../../../src/core/leader/session-requests.ts';
 import { WEEK_MS } from '../../../../src/core/primitives/finding-kinds.ts';
 import type { SetSample } from '../../../../src/core/topics/samples.ts';
-import { Meter } from '../../../../src/sdk/session.ts';
+import { ClientMeter } from '../../../../src/sdk/session.ts';
 import { APPLICATIONS } from './fixture.ts';
 
 const RULES: VersionRules = {
@@ -16,7 +16,7 @@ function producer(
   calls: Readonly<Record<number, number>>,
   { version = '0.2.0', withSlow = true } = {},
 ): ClientRow {
-  const meter = new Meter();
+  const meter = new ClientMeter();
   for (const [durationMs, count] of Object.entries(calls))
     for (let call = 0; call < count; call += 1) meter.record('succeeded', Number(durationMs), 10);
   return {

@@ -14,7 +14,11 @@ import {
   type ReplicaId,
   replicaId,
 } from '../../../../src/core/primitives/identifiers.ts';
-import type { ControlOutcome, ControlRequest, Inspection } from '../../../../src/core/promotion/control.ts';
+import type {
+  ControlOutcome,
+  ControlRequest,
+  ServerInspection,
+} from '../../../../src/core/promotion/control.ts';
 import type { ProgramsRead } from '../../../../src/core/promotion/programs.ts';
 
 export type ProgramCounters = {
@@ -280,7 +284,7 @@ export class FakeServers {
     Object.assign(server, { inbound: new Set(members), producer, paused: false });
   }
 
-  #inspection(server: FakeServer): Inspection {
+  #inspection(server: FakeServer): ServerInspection {
     return {
       report: this.report(server),
       version: '7.0.15',

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BrokerAsks } from '../../../../src/core/failover/rocketmq/broker-asks.ts';
-import type { BrokerAnswer } from '../../../../src/core/leader/rocketmq-port.ts';
+import type { RocketmqProbeAnswer } from '../../../../src/core/leader/rocketmq-port.ts';
 import { nodeName, term } from '../../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../../src/core/primitives/limits.ts';
 import { testStore } from '../../state/test-store.ts';
@@ -10,13 +10,13 @@ import { leadingContext } from '../redis/leading-context.ts';
 const PEER = nodeName('pollux-b');
 const at = (monotonicMs: number) => ({ monotonicMs, wallMs: monotonicMs });
 const PROBE = { address: '10.0.0.1:10911', ask: { kind: 'probe' }, timeoutMs: 300 } as const;
-const SILENT: BrokerAnswer = { kind: 'silent', waitedMs: 300 };
+const SILENT: RocketmqProbeAnswer = { kind: 'silent', waitedMs: 300 };
 
 function scenery() {
   const context = leadingContext(() => testStore());
   const asks = new BrokerAsks(context);
-  const heard: BrokerAnswer[] = [];
-  const note = (answer: BrokerAnswer): void => void heard.push(answer);
+  const heard: RocketmqProbeAnswer[] = [];
+  const note = (answer: RocketmqProbeAnswer): void => void heard.push(answer);
   return { context, asks, heard, note };
 }
 

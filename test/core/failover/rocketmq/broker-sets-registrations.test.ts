@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { BrokerHeard } from '../../../../src/core/failover/rocketmq/evidence.ts';
-import type { BrokerAnswer } from '../../../../src/core/leader/rocketmq-port.ts';
+import type { RocketmqProbeAnswer } from '../../../../src/core/leader/rocketmq-port.ts';
 import type { NodeName } from '../../../../src/core/primitives/identifiers.ts';
 import type { Command } from '../../../../src/core/state/command.ts';
 import { FEATURE_LEVEL } from '../../../../src/core/state/state-parts.ts';
@@ -21,14 +21,14 @@ type Naming = {
   readonly tier: LoopHarness;
   readonly leader: NodeName;
   /** What broker 1 answers to this node; refused unless said. */
-  answer: (node: NodeName) => BrokerAnswer;
+  answer: (node: NodeName) => RocketmqProbeAnswer;
   isRegistered(): boolean;
   sign(what: 'registered' | 'closed', nodes?: readonly NodeName[]): void;
 };
 
 /** A broker of a release that only knows of name servers, registered everywhere. */
 function registered(timeoutMs = 120_000): Naming {
-  const live = { answer: (): BrokerAnswer => ({ kind: 'refused', error: 'ECONNREFUSED' }) } as Pick<
+  const live = { answer: (): RocketmqProbeAnswer => ({ kind: 'refused', error: 'ECONNREFUSED' }) } as Pick<
     Naming,
     'answer'
   >;

@@ -2,7 +2,7 @@
 
 import type { BrokerHeard } from '../../../../src/core/failover/rocketmq/evidence.ts';
 import type { BrokerRef } from '../../../../src/core/leader/messages.ts';
-import type { BrokerAnswer } from '../../../../src/core/leader/rocketmq-port.ts';
+import type { RocketmqProbeAnswer } from '../../../../src/core/leader/rocketmq-port.ts';
 import { clusterName, groupName } from '../../../../src/core/primitives/identifiers.ts';
 import type { Instant } from '../../../../src/core/primitives/instant.ts';
 
@@ -52,8 +52,8 @@ export const closed = (number: number, channel = number): BrokerHeard => ({
 export const answered = (
   epoch: number,
   maxOffset: bigint,
-  changes: Partial<Extract<BrokerAnswer, { kind: 'answered' }>> = {},
-): BrokerAnswer => ({
+  changes: Partial<Extract<RocketmqProbeAnswer, { kind: 'answered' }>> = {},
+): RocketmqProbeAnswer => ({
   kind: 'answered',
   answerMs: 1,
   epochs: [{ epoch, startOffset: 0n, endOffset: 2n ** 63n - 1n }],
@@ -63,5 +63,5 @@ export const answered = (
   ...changes,
 });
 
-export const REFUSED: BrokerAnswer = { kind: 'refused', error: 'ECONNREFUSED' };
-export const SILENT: BrokerAnswer = { kind: 'silent', waitedMs: 300 };
+export const REFUSED: RocketmqProbeAnswer = { kind: 'refused', error: 'ECONNREFUSED' };
+export const SILENT: RocketmqProbeAnswer = { kind: 'silent', waitedMs: 300 };

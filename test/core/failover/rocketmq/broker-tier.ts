@@ -6,7 +6,7 @@
 
 import assert from 'node:assert/strict';
 import type { ClientReply } from '../../../../src/core/leader/requests.ts';
-import type { BrokerAnswer, BrokerAsk } from '../../../../src/core/leader/rocketmq-port.ts';
+import type { BrokerAsk, RocketmqProbeAnswer } from '../../../../src/core/leader/rocketmq-port.ts';
 import {
   type NodeName,
   nodeName,
@@ -385,10 +385,10 @@ export class BrokerTier {
     return reachable[this.#random.integer(0, reachable.length)] ?? null;
   }
 
-  #ask(address: string, ask: BrokerAsk, node: NodeName): BrokerAnswer | null {
+  #ask(address: string, ask: BrokerAsk, node: NodeName): RocketmqProbeAnswer | null {
     this.asked.push(`${node} ${address} ${ask.kind}`);
     const broker = this.brokers.find((one) => one.address === address);
-    const silent: BrokerAnswer = { kind: 'silent', waitedMs: 300 };
+    const silent: RocketmqProbeAnswer = { kind: 'silent', waitedMs: 300 };
     if (broker === undefined || !this.#reaches(broker, node) || this.#isLost()) return silent;
     switch (broker.state) {
       case 'up':

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { reportBrokerProbe } from '../../../../src/core/failover/rocketmq/confirmation.ts';
 import { BrokerEvidenceStore } from '../../../../src/core/failover/rocketmq/evidence.ts';
-import type { BrokerAnswer } from '../../../../src/core/leader/rocketmq-port.ts';
+import type { RocketmqProbeAnswer } from '../../../../src/core/leader/rocketmq-port.ts';
 import { groupName, siteName } from '../../../../src/core/primitives/identifiers.ts';
 import { answered, at, closed, heartbeat, NAME, REFUSED, refOf, SILENT } from './broker-signs.ts';
 
@@ -10,7 +10,7 @@ type Seen = { heardAtMs?: number; closedAtMs?: number; answeredAtMs?: number };
 
 /** At 10,000, with a silence of 3,000 ms. */
 function reportProbe(
-  answer: BrokerAnswer,
+  answer: RocketmqProbeAnswer,
   seen: Seen,
   more: { brokerSiteHeard?: boolean | null; stalledUntilMs?: number } = {},
 ) {
@@ -50,7 +50,7 @@ test('refused is dead once nothing stands any more, and nothing while heartbeats
   assert.equal(word(REFUSED, { heardAtMs: 7_001 }), 'alive answer');
   assert.equal(word(REFUSED, { heardAtMs: 7_000 }), 'dead refusal');
   assert.equal(word(REFUSED, { answeredAtMs: 9_900 }), 'dead refusal');
-  const cut: BrokerAnswer = { kind: 'disconnected', error: 'ECONNRESET' };
+  const cut: RocketmqProbeAnswer = { kind: 'disconnected', error: 'ECONNRESET' };
   assert.equal(word(cut, { heardAtMs: 9_900, closedAtMs: 9_950 }), 'dead refusal');
 });
 

@@ -4,7 +4,7 @@
  * brokers to each other, and `broker-requests.ts` connects them to the nodes.
  */
 
-import type { BrokerAnswer, BrokerAsk } from '../../../../src/core/leader/rocketmq-port.ts';
+import type { BrokerAsk, RocketmqProbeAnswer } from '../../../../src/core/leader/rocketmq-port.ts';
 import type { NodeName, SiteName } from '../../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../../src/core/primitives/limits.ts';
 import type { BrokerSet } from '../../../../src/core/state/rocketmq/broker-set-state.ts';
@@ -116,11 +116,11 @@ export class FakeBroker {
   /** Nodes that hear nothing of it, and cannot reach it. */
   readonly unreachableFrom = new Set<NodeName>();
   /** What a node gets that asks it while it runs, or also when it does not (`dead`); null: it is asked as usual. */
-  obstacle: { readonly alive: BrokerAnswer; readonly dead?: BrokerAnswer } | null = null;
+  obstacle: { readonly alive: RocketmqProbeAnswer; readonly dead?: RocketmqProbeAnswer } | null = null;
   /** Whether it has copied its master's topics, groups and offsets; null: the answer takes longer than a node waits. */
-  copy: BrokerAnswer | null = { kind: 'acknowledged' };
+  copy: RocketmqProbeAnswer | null = { kind: 'acknowledged' };
   /** The answer to `closeMaster`. With `refused` the broker stays open; null: the answer is lost. */
-  closing: BrokerAnswer | null = { kind: 'acknowledged' };
+  closing: RocketmqProbeAnswer | null = { kind: 'acknowledged' };
   /** The time until `startAcceptSendRequestTimeStamp`. */
   closedForMs = 0;
   /** Its producers never stop, so a send is in flight whenever it is open. */
@@ -144,7 +144,7 @@ export class FakeBroker {
   }
 
   /** Answers a node's request. */
-  answer(ask: BrokerAsk): BrokerAnswer | null {
+  answer(ask: BrokerAsk): RocketmqProbeAnswer | null {
     if (ask.kind === 'awaitCopy') return this.copy;
     if (ask.kind === 'closeMaster') {
       if (this.closing?.kind !== 'refused') this.closedForMs = LIMITS.masterClosedMs;

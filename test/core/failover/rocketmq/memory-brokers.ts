@@ -1,10 +1,10 @@
 /** RocketMQ brokers in memory, on a clock that may be moved by hand. They keep rocketmq-port-contract.ts as real ones do. */
 
 import {
-  type BrokerAnswer,
   type BrokerAsk,
   isMoveAsk,
   type RocketmqPort,
+  type RocketmqProbeAnswer,
 } from '../../../../src/core/leader/rocketmq-port.ts';
 import type { ClockPort, TimerPort } from '../../../../src/core/node/ports.ts';
 import { splitAddress } from '../../../../src/core/primitives/address.ts';
@@ -16,8 +16,8 @@ export type Condition = 'up' | 'down' | 'stalled' | 'cutting';
 type Placed = { readonly model: BrokerModel; condition: Condition; readonly waiting: Set<() => void> };
 type Ports = { readonly clock: ClockPort; readonly timers: TimerPort };
 
-const NEVER_SENT: BrokerAnswer = { kind: 'silent', waitedMs: 0 };
-const NOT_IN_CONTROLLER_MODE: BrokerAnswer = {
+const NEVER_SENT: RocketmqProbeAnswer = { kind: 'silent', waitedMs: 0 };
+const NOT_IN_CONTROLLER_MODE: RocketmqProbeAnswer = {
   kind: 'answeredError',
   code: 1,
   remark: 'this broker is not in controller mode',
@@ -57,7 +57,7 @@ export class MemoryBrokers {
           const broker = reaches(address) ? this.#brokers.get(address) : 'unreachable';
           const { clock, timers } = this.#ports;
           const startedMs = clock.now().monotonicMs;
-          const settle = (answer: BrokerAnswer): void => {
+          const settle = (answer: RocketmqProbeAnswer): void => {
             stopTimer();
             givingUp.delete(giveUp);
             if (broker instanceof Object) broker.waiting.delete(look);
@@ -90,7 +90,7 @@ function isAddress(address: string): boolean {
 }
 
 /** Null: it does not answer now. */
-function answerOf(broker: Placed | undefined, ask: BrokerAsk): BrokerAnswer | null {
+function answerOf(broker: Placed | undefined, ask: BrokerAsk): RocketmqProbeAnswer | null {
   switch (broker?.condition ?? 'down') {
     case 'down':
       return { kind: 'refused', error: 'connect ECONNREFUSED' };
@@ -103,7 +103,7 @@ function answerOf(broker: Placed | undefined, ask: BrokerAsk): BrokerAnswer | nu
   }
 }
 
-function answerOfLive(model: BrokerModel, ask: BrokerAsk): BrokerAnswer {
+function answerOfLive(model: BrokerModel, ask: BrokerAsk): RocketmqProbeAnswer {
   if (ask.kind === 'changeActingMaster' || ask.kind === 'replicateFrom' || isMoveAsk(ask))
     return { kind: 'acknowledged' };
   if (ask.kind === 'changeRole') {

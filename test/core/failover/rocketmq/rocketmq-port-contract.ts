@@ -4,7 +4,11 @@
  */
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import type { BrokerAnswer, BrokerAsk, RocketmqPort } from '../../../../src/core/leader/rocketmq-port.ts';
+import type {
+  BrokerAsk,
+  RocketmqPort,
+  RocketmqProbeAnswer,
+} from '../../../../src/core/leader/rocketmq-port.ts';
 import { type BrokerSetup, RUNNING } from './broker-model.ts';
 
 /** Brokers are known by the address at which they answer. */
@@ -28,7 +32,7 @@ const LONG_MS = 20_000;
 const SHORT_MS = 100;
 const PROBE: BrokerAsk = { kind: 'probe' };
 /** 0 ms: nothing was sent. */
-const NEVER_SENT: BrokerAnswer = { kind: 'silent', waitedMs: 0 };
+const NEVER_SENT: RocketmqProbeAnswer = { kind: 'silent', waitedMs: 0 };
 const SYSTEM_ERROR = 1;
 
 const slave: BrokerSetup = {
@@ -55,7 +59,7 @@ const becomes = (masterBrokerId: number | null, masterEpoch: number): BrokerAsk 
 });
 
 /** What a probe says, without the time that it took. */
-async function seen(port: RocketmqPort, address: string): Promise<Omit<BrokerAnswer, 'answerMs'>> {
+async function seen(port: RocketmqPort, address: string): Promise<Omit<RocketmqProbeAnswer, 'answerMs'>> {
   const answer = await port.ask(address, PROBE, LONG_MS);
   if (answer.kind !== 'answered') return answer;
   const { answerMs, ...said } = answer;

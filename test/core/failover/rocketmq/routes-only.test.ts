@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
-import type { BrokerAnswer, BrokerAsk } from '../../../../src/core/leader/rocketmq-port.ts';
+import type { BrokerAsk, RocketmqProbeAnswer } from '../../../../src/core/leader/rocketmq-port.ts';
 import type { NodeName } from '../../../../src/core/primitives/identifiers.ts';
 import type { Command } from '../../../../src/core/state/command.ts';
 import { foundedTier } from '../../node/loop-harness.ts';
@@ -8,14 +8,14 @@ import { addressOf, BROKER_A, CLUSTER, registration } from '../../state/broker-s
 import { REFUSED, SILENT } from './broker-signs.ts';
 import { NODES } from './broker-tier.ts';
 
-const ANSWERS: BrokerAnswer = { kind: 'answeredError', code: 1, remark: 'not in controller mode' };
+const ANSWERS: RocketmqProbeAnswer = { kind: 'answeredError', code: 1, remark: 'not in controller mode' };
 /** Less than the half second in which nodes share their evidence anyway. */
 const AT_ONCE_MS = 100;
 
 describe('a broker that was given one address of the tier', () => {
   /** The tier is older than the broker's own time, as tiers in the field are. */
   function registered() {
-    const broker = { answer: (_node: NodeName): BrokerAnswer => ANSWERS };
+    const broker = { answer: (_node: NodeName): RocketmqProbeAnswer => ANSWERS };
     const { tier, leader } = foundedTier({ askBroker: (_address, _ask, node) => broker.answer(node) });
     tier.run(31_000);
     const [follower = leader, other = leader] = NODES.filter((node) => node !== leader);

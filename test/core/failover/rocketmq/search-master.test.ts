@@ -8,7 +8,7 @@ import {
 import { beginSearch, driveSearch } from '../../../../src/core/failover/rocketmq/search-master.ts';
 import { SetContext } from '../../../../src/core/failover/rocketmq/set-context.ts';
 import type { CoordinatorEffect } from '../../../../src/core/leader/effects.ts';
-import type { BrokerAnswer } from '../../../../src/core/leader/rocketmq-port.ts';
+import type { RocketmqProbeAnswer } from '../../../../src/core/leader/rocketmq-port.ts';
 import { groupKey } from '../../../../src/core/primitives/identifiers.ts';
 import type { BrokerSet } from '../../../../src/core/state/rocketmq/broker-set-state.ts';
 import { testStore } from '../../state/test-store.ts';
@@ -59,7 +59,7 @@ function electedIn(effects: readonly CoordinatorEffect[]): number | null {
 }
 
 /** A search for a successor of broker 1 whose candidates answer in turn. */
-function searching(answers: readonly BrokerAnswer[]) {
+function searching(answers: readonly RocketmqProbeAnswer[]) {
   const { context, asks, sets, run } = scenery();
   const search = {
     reason: 'masterLost',

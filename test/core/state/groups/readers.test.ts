@@ -1,18 +1,18 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkLevel } from '../../../../src/core/state/command.ts';
-import type { Reader } from '../../../../src/core/state/state.ts';
+import type { DeclaredReader } from '../../../../src/core/state/state.ts';
 import { addGroup, type CommandOf, currentMaster, ORDERS } from '../ledger.ts';
 
 const ADDRESS = 'reports:6379';
-const REPORTS: Reader = {
+const REPORTS: DeclaredReader = {
   name: 'reports',
   role: 'replica',
   address: ADDRESS,
   sealedPassword: null,
   sealedOrigin: null,
 };
-const set = (change: Partial<Reader> = {}): CommandOf<'reader.set'> => ({
+const set = (change: Partial<DeclaredReader> = {}): CommandOf<'reader.set'> => ({
   type: 'reader.set',
   key: ORDERS,
   reader: { ...REPORTS, ...change },

@@ -5,7 +5,10 @@ import { must } from '../../../../src/core/primitives/assert.ts';
 import { groupKey, groupName, topicName } from '../../../../src/core/primitives/identifiers.ts';
 import { keyClassOf, layoutAfter, layoutText } from '../../../../src/core/primitives/queue-counts.ts';
 import type { Topic } from '../../../../src/core/state/state.ts';
-import { type NextPhase, withChangeBegunAnew } from '../../../../src/core/state/tier/topic-changes.ts';
+import {
+  type NextTopicChangePhase,
+  withChangeBegunAnew,
+} from '../../../../src/core/state/tier/topic-changes.ts';
 import { addGroup, addTopic, declared, type Ledger, MAIN } from '../ledger.ts';
 
 const STOCK = groupKey(MAIN, groupName('stock'));
@@ -20,7 +23,7 @@ const begin = {
 
 const topicOf = (ledger: Ledger) => must(ledger.store.topics.get('main/created'), 'the topic');
 const queuesOf = (ledger: Ledger): string => layoutText(topicOf(ledger).queues).replaceAll('main/', '');
-const advance = (ledger: Ledger, to: NextPhase) =>
+const advance = (ledger: Ledger, to: NextTopicChangePhase) =>
   ({
     type: 'queueChange.advance',
     ...named,

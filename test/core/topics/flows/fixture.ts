@@ -8,19 +8,30 @@ import { type Ownership, ownershipOf } from '../../../../src/core/state/applicat
 import { flowViews } from '../../../../src/core/topics/flows/answers.ts';
 import { FlowTracker } from '../../../../src/core/topics/flows/tracker.ts';
 import type { FlowDetail, FlowViews } from '../../../../src/core/topics/flows/views.ts';
-import type { AttemptRates, Reader, Reading, RetryQueue } from '../../../../src/core/topics/readings.ts';
+import type {
+  AttemptRates,
+  Reading,
+  ReadingMember,
+  RetryQueue,
+} from '../../../../src/core/topics/readings.ts';
 
 const SAMPLE_EVERY_S = 5;
 export const FLOW = { cluster: 'main', topic: 'orders', consumerGroup: 'mailer' } as const;
-const WORKER: Reader = { member: 'worker-1', idc: 'idc-a' };
+const WORKER: ReadingMember = { member: 'worker-1', idc: 'idc-a' };
 
 /** Rates are per second. `waiting` holds the times at which the unacknowledged messages were written. */
-type Queue = { writes: number; reads: number; written: number; waiting: number[]; readers: Reader[] | null };
+type Queue = {
+  writes: number;
+  reads: number;
+  written: number;
+  waiting: number[];
+  readers: ReadingMember[] | null;
+};
 const queue = (): Queue => ({ writes: 2, reads: 100, written: 0, waiting: [], readers: [WORKER] });
 
 export class Traffic {
   readonly queues: readonly [Queue, Queue] = [queue(), queue()];
-  members: readonly Reader[] = [WORKER];
+  members: readonly ReadingMember[] = [WORKER];
   kind: Reading['kind'] = 'streams';
   isPaused = false;
   lacksGrant = false;

@@ -2,15 +2,19 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BROKER_KINDS } from '../../../../src/core/primitives/broker-kinds.ts';
 import { TAKEOVER_TEXTS } from '../../../../src/core/topics/flows/lost-idcs.ts';
-import type { Reader, Reading } from '../../../../src/core/topics/readings.ts';
+import type { Reading, ReadingMember } from '../../../../src/core/topics/readings.ts';
 import { Traffic } from './fixture.ts';
 
-const LOST: Reader = { member: 'worker-1', idc: 'idc-a' };
-const SURVIVOR: Reader = { member: 'worker-2', idc: 'idc-b' };
-const UNPLACED: Reader = { member: 'stock-1', idc: null };
+const LOST: ReadingMember = { member: 'worker-1', idc: 'idc-a' };
+const SURVIVOR: ReadingMember = { member: 'worker-2', idc: 'idc-b' };
+const UNPLACED: ReadingMember = { member: 'stock-1', idc: null };
 
 /** Queue 0 stalls, while a member in idc-b goes on reading queue 1. */
-function stalled(kind: Reading['kind'], member: Reader, readers: Reader[] | null = [member]): Traffic {
+function stalled(
+  kind: Reading['kind'],
+  member: ReadingMember,
+  readers: ReadingMember[] | null = [member],
+): Traffic {
   const traffic = new Traffic('S1');
   traffic.kind = kind;
   traffic.members = [member, SURVIVOR];

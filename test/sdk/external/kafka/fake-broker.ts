@@ -1,7 +1,7 @@
 /** A Kafka cluster in memory, as a producer or the only member of a consumer group sees it. Partition N of each topic is led by broker N. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import { KafkaClient, type Target } from '../../../../src/brokers/kafka/client/kafka-client.ts';
+import { KafkaClient, type RequestTarget } from '../../../../src/brokers/kafka/client/kafka-client.ts';
 import { type KafkaLibrary, loadKafka } from '../../../../src/brokers/kafka/client/library.ts';
 import { resentTopic } from '../../../../src/brokers/kafka/client/records.ts';
 import type { SourcePlace } from '../../../../src/sdk/external/port.ts';
@@ -80,7 +80,7 @@ class FakeBroker {
   }
 
   /** Takes the place of `KafkaClient.ask`. The values are the arguments of the library's request. */
-  async ask(target: Target, api: Request, values: readonly unknown[]): Promise<unknown> {
+  async ask(target: RequestTarget, api: Request, values: readonly unknown[]): Promise<unknown> {
     const library = this.#library;
     if (api.api.key === library.fetchV13.api.key)
       return this.#fetch(target, (values[6] as [{ partitions: [Wanted] }])[0].partitions[0]);
@@ -178,7 +178,7 @@ class FakeBroker {
     };
   }
 
-  async #fetch({ waitMs }: Target, { partition: partitionIndex, fetchOffset }: Wanted) {
+  async #fetch({ waitMs }: RequestTarget, { partition: partitionIndex, fetchOffset }: Wanted) {
     const partition = this.#partition(partitionIndex);
     const from = Number(fetchOffset);
     do await new Promise((resolve) => setTimeout(resolve, from === partition.entries.length ? waitMs : 1));
@@ -215,7 +215,7 @@ export async function useFakeBroker(t: TestContext): Promise<FakeBroker> {
   const library = await loadKafka();
   assert.ok(library.ok);
   const broker = new FakeBroker(library.value);
-  t.mock.method(KafkaClient.prototype, 'ask', (target: Target, api: Request, ...values: unknown[]) =>
+  t.mock.method(KafkaClient.prototype, 'ask', (target: RequestTarget, api: Request, ...values: unknown[]) =>
     broker.ask(target, api, values),
   );
   t.mock.method(KafkaClient.prototype, 'connect', async () => {

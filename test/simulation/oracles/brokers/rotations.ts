@@ -3,7 +3,7 @@
  * pause is an operator's to end. A hold lasts as long as was asked for. At the end no IDC is closed, and an outcome that calls
  * masters back is true. The window is known here as two moments of the world, not by the product's calendar.
  */
-import type { Report } from '../../../../src/core/state/rotations/report-state.ts';
+import type { StoredDrillReport } from '../../../../src/core/state/rotations/report-state.ts';
 import type { MetadataState } from '../../../../src/core/state/state.ts';
 import type { ModelServer } from '../../redis/model-server.ts';
 import { WALL_ORIGIN_MS } from '../../world/node-clock.ts';
@@ -18,7 +18,8 @@ const CLOCKS_MS = 100;
 
 export type OpenWindow = { readonly opensMs: number; readonly closesMs: number };
 
-const isPaused = (report: Report | undefined): boolean => report?.pauses.at(-1)?.endedWallMs === null;
+const isPaused = (report: StoredDrillReport | undefined): boolean =>
+  report?.pauses.at(-1)?.endedWallMs === null;
 
 class RotationJudge {
   readonly counts = { rotationsCompleted: 0, rotationsAborted: 0, guardPauses: 0, movesOfRotations: 0 };
@@ -28,7 +29,7 @@ class RotationJudge {
   /** When each group was last seen in a move, and when the newest leader began. */
   readonly #movedMs = new Map<string, number>();
   #electedMs = 0;
-  #before: Report | undefined;
+  #before: StoredDrillReport | undefined;
   #moving = new Set<string>();
   #masters = new Map<string, string | null>();
 
@@ -76,7 +77,7 @@ class RotationJudge {
     );
   }
 
-  #judgeSteps(before: Report, report: Report): void {
+  #judgeSteps(before: StoredDrillReport, report: StoredDrillReport): void {
     for (const [index, step] of report.steps.entries()) {
       const { kind, state, startedWallMs, endedWallMs } = step;
       if (startedWallMs !== null && before.steps[index]?.startedWallMs === null) {
@@ -105,7 +106,7 @@ class RotationJudge {
       this.counts.guardPauses += 1;
   }
 
-  #judgeMoves(state: MetadataState, before: Report | undefined): void {
+  #judgeMoves(state: MetadataState, before: StoredDrillReport | undefined): void {
     const rows = [...state.drillMoves.values()].filter((row) => row.state === 'moving');
     for (const group of this.#moving) this.#movedMs.set(group, this.#nowMs);
     for (const { group, changedWallMs } of rows.filter((row) => !this.#moving.has(row.group))) {
@@ -128,7 +129,7 @@ class RotationJudge {
   }
 
   /** Servers of the IDC that is held or returned into are nobody's concern, nor are those of a group in its move. */
-  #demandPause(report: Report): void {
+  #demandPause(report: StoredDrillReport): void {
     const step = report.steps.find(({ state }) => state === 'waiting' || state === 'running');
     if (step === undefined || report.abort !== null || isPaused(report)) return;
     const changes = [...report.steps, ...report.pauses].map(({ endedWallMs }) => endedWallMs ?? 0);
@@ -145,7 +146,7 @@ class RotationJudge {
     }
   }
 
-  #judgeEnd(state: MetadataState, report: Report): void {
+  #judgeEnd(state: MetadataState, report: StoredDrillReport): void {
     const groups = [...state.groups.values()];
     const drained = groups.flatMap(({ replicas }) =>
       replicas.filter(({ drainedBy }) => drainedBy !== undefined),

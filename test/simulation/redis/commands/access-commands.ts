@@ -1,5 +1,5 @@
 /** `ACL`: users are created, changed and deleted; a deleted user's connections are gone at once. */
-import type { Command } from '../../../../src/redis/connections.ts';
+import type { RedisCommand } from '../../../../src/redis/connections.ts';
 import { commandsOf, factsOf, fullName, wrongNumberOfWords } from '../command-table.ts';
 import { type AnyReply, ErrorReply, OK } from '../reply.ts';
 import type { ServerProcess } from '../server-process.ts';
@@ -9,7 +9,7 @@ export function runAccessCommand(
   process: ServerProcess,
   session: Session,
   name: string,
-  command: Command,
+  command: RedisCommand,
 ): AnyReply {
   const { access } = process;
   const [, , user = '', ...rules] = command;
@@ -53,7 +53,7 @@ function deleteUsers(process: ServerProcess, session: Session, names: readonly s
   return deleted;
 }
 
-function dryRun(process: ServerProcess, name: string, command: Command): AnyReply {
+function dryRun(process: ServerProcess, name: string, command: RedisCommand): AnyReply {
   const user = process.access.of(name);
   if (user === null) return new ErrorReply(`ERR User '${name}' not found`);
   const asked = fullName(command);

@@ -1,5 +1,5 @@
 /** `CLIENT`: who is connected, who is cut off, and whether writes are held back. */
-import type { Command } from '../../../../src/redis/connections.ts';
+import type { RedisCommand } from '../../../../src/redis/connections.ts';
 import { type AnyReply, ErrorReply, OK } from '../reply.ts';
 import type { ServerProcess } from '../server-process.ts';
 import type { Session } from '../session.ts';
@@ -8,7 +8,7 @@ export function runClientCommand(
   process: ServerProcess,
   session: Session,
   name: string,
-  command: Command,
+  command: RedisCommand,
 ): AnyReply {
   const [, , first = '', second = ''] = command;
   switch (name) {

@@ -1,9 +1,9 @@
 /** `CONFIG`: settings in memory, and writing them and the users to the file as they are at that moment. */
-import type { Command } from '../../../../src/redis/connections.ts';
+import type { RedisCommand } from '../../../../src/redis/connections.ts';
 import { type AnyReply, ErrorReply, OK } from '../reply.ts';
 import type { ServerProcess } from '../server-process.ts';
 
-export function runConfigCommand(process: ServerProcess, name: string, command: Command): AnyReply {
+export function runConfigCommand(process: ServerProcess, name: string, command: RedisCommand): AnyReply {
   const words = command.slice(2);
   if (name === 'config|get') return words.flatMap((wanted) => read(process, wanted));
   if (name === 'config|rewrite') {

@@ -1,5 +1,5 @@
 /** `FUNCTION`: one library. It travels and is saved as a write does, but it is no key. */
-import type { Command } from '../../../../src/redis/connections.ts';
+import type { RedisCommand } from '../../../../src/redis/connections.ts';
 import { keyspaceOf, LIBRARY } from '../data/keyspace.ts';
 import type { Write } from '../replication-stream.ts';
 import { type AnyReply, OK } from '../reply.ts';
@@ -11,7 +11,7 @@ export const keyCountOf = (writes: readonly Write[]): number => keyspaceOf(write
 export const libraryOf = (writes: readonly Write[]): string =>
   writes.findLast(({ key }) => key === LIBRARY)?.value ?? '';
 
-export function runFunctionCommand(process: ServerProcess, name: string, command: Command): AnyReply {
+export function runFunctionCommand(process: ServerProcess, name: string, command: RedisCommand): AnyReply {
   if (name === 'function|list') {
     const description = libraryOf(process.writes);
     return description === '' ? [] : [['functions', [['description', description]]]];

@@ -1,5 +1,5 @@
 /** Who follows whom. */
-import type { Command } from '../../../../src/redis/connections.ts';
+import type { RedisCommand } from '../../../../src/redis/connections.ts';
 import { type AnyReply, ErrorReply, OK } from '../reply.ts';
 import type { ServerProcess } from '../server-process.ts';
 import type { Session } from '../session.ts';
@@ -9,7 +9,7 @@ export function runReplicationCommand(
   process: ServerProcess,
   session: Session,
   name: string,
-  command: Command,
+  command: RedisCommand,
 ): AnyReply | null {
   const [, first = '', second = ''] = command;
   switch (name) {
@@ -51,7 +51,7 @@ function takeOver(process: ServerProcess, session: Session, replicationId: strin
   return null;
 }
 
-function startFailover(process: ServerProcess, command: Command): AnyReply {
+function startFailover(process: ServerProcess, command: RedisCommand): AnyReply {
   const words = command.map((word) => word.toUpperCase());
   const to = words.indexOf('TO');
   if (to < 0) return new ErrorReply('ERR the model knows only FAILOVER TO');

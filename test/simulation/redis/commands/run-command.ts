@@ -1,5 +1,5 @@
 /** What each command does, once nothing forbids it. Null where the answer comes later, or never. */
-import type { Command } from '../../../../src/redis/connections.ts';
+import type { RedisCommand } from '../../../../src/redis/connections.ts';
 import { DATA_COMMANDS } from '../command-table.ts';
 import { infoText } from '../info-text.ts';
 import { type AnyReply, ErrorReply, NIL, OK } from '../reply.ts';
@@ -17,7 +17,7 @@ export function runCommand(
   process: ServerProcess,
   session: Session,
   name: string,
-  command: Command,
+  command: RedisCommand,
   inTransaction = false,
 ): AnyReply | typeof NIL {
   if (name in DATA_COMMANDS) return process.data.run(session, name, command, !inTransaction);
@@ -94,7 +94,7 @@ function killScript({ host }: ServerProcess): AnyReply {
   return OK;
 }
 
-function authenticate(process: ServerProcess, session: Session, command: Command): AnyReply {
+function authenticate(process: ServerProcess, session: Session, command: RedisCommand): AnyReply {
   const [, first = '', second] = command;
   const [name, password] = second === undefined ? ['default', first] : [first, second];
   const user = process.access.of(name);

@@ -1,6 +1,6 @@
 /** Runs the commands on Streams, hashes and sorted sets for one server process: alone, in scripts, or blocking. */
 import { createHash } from 'node:crypto';
-import type { Command } from '../../../../src/redis/connections.ts';
+import type { RedisCommand } from '../../../../src/redis/connections.ts';
 import { DATA_COMMANDS, factsOf, fullName } from '../command-table.ts';
 import { runCommand } from '../commands/run-command.ts';
 import { type AnyReply, ErrorReply, NIL, OK } from '../reply.ts';
@@ -15,7 +15,7 @@ export class DataStore {
   readonly #process: ServerProcess;
   /** By SHA-1. They are neither saved nor replicated. */
   readonly #scripts = new Map<string, string>();
-  readonly #blocked = new Map<Session, Command>();
+  readonly #blocked = new Map<Session, RedisCommand>();
   #effects: Effect[] = [];
   /** False after a script's `redis.set_repl(redis.REPL_NONE)`. Such a script has to undo what it writes meanwhile. */
   #isReplicating = true;
@@ -29,7 +29,7 @@ export class DataStore {
   }
 
   /** Null while the client waits for entries. */
-  run(session: Session, name: string, command: Command, mayBlock: boolean): AnyReply | typeof NIL {
+  run(session: Session, name: string, command: RedisCommand, mayBlock: boolean): AnyReply | typeof NIL {
     const reply = this.#answer(name, command);
     if (reply !== null) return reply;
     return mayBlock && name === 'xread' && this.#block(session, command) ? null : NIL;
@@ -38,7 +38,7 @@ export class DataStore {
   runScriptCommand(
     session: Session,
     name: string,
-    [, first = '', second = '', ...words]: Command,
+    [, first = '', second = '', ...words]: RedisCommand,
   ): AnyReply | typeof NIL {
     if (name === 'script|load') return this.#remember(second);
     if (name === 'script|flush') {
@@ -50,7 +50,7 @@ export class DataStore {
     // A script with flags is refused as a whole; one without them fails at its first write.
     const isReadOnly = /^#!.*no-writes/.test(source);
     const refusal = source.startsWith('#!') && !isReadOnly ? this.#process.writeRefusal() : null;
-    const call = (command: Command): AnyReply => this.#callFromScript(session, command, isReadOnly);
+    const call = (command: RedisCommand): AnyReply => this.#callFromScript(session, command, isReadOnly);
     const reply =
       refusal ?? runLua(source, words.slice(0, Number(second)), words.slice(Number(second)), call);
     this.#isReplicating = true;
@@ -74,7 +74,7 @@ export class DataStore {
     return sha;
   }
 
-  #callFromScript(session: Session, command: Command, isReadOnly: boolean): AnyReply {
+  #callFromScript(session: Session, command: RedisCommand, isReadOnly: boolean): AnyReply {
     const name = fullName(command);
     if (name === 'set_repl') {
       this.#isReplicating = command[1] === 'all';
@@ -95,7 +95,7 @@ export class DataStore {
     return reply === NIL ? null : reply;
   }
 
-  #answer(name: string, command: Command): AnyReply {
+  #answer(name: string, command: RedisCommand): AnyReply {
     const { keyspace } = this;
     const run: Run = {
       keyspace,
@@ -113,7 +113,7 @@ export class DataStore {
     }
   }
 
-  #block(session: Session, command: Command): boolean {
+  #block(session: Session, command: RedisCommand): boolean {
     const { options, keys, ids } = partsOfRead(command);
     const forMs = numberAfter(options, 'BLOCK');
     if (forMs === null) return false;

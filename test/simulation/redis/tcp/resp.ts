@@ -1,10 +1,10 @@
 /** RESP2 as a server reads and writes it. One character of these strings is one byte (latin1). */
-import type { Command } from '../../../../src/redis/connections.ts';
+import type { RedisCommand } from '../../../../src/redis/connections.ts';
 import { wordsOf } from '../model-stream.ts';
 import { NO_ID, wireWords } from '../replication-stream.ts';
 import { type AnyReply, ErrorReply, type ServerMessage } from '../reply.ts';
 
-type Parsed = { readonly command: Command; readonly end: number };
+type Parsed = { readonly command: RedisCommand; readonly end: number };
 
 /** The array of bulk strings that begins at `start`. */
 export function parseCommand(text: string, start: number): Parsed | 'incomplete' | 'malformed' {

@@ -1,6 +1,6 @@
 /** A real socket as the end of a connection that a model server accepts. */
 import type { Socket } from 'node:net';
-import type { Command } from '../../../../src/redis/connections.ts';
+import type { RedisCommand } from '../../../../src/redis/connections.ts';
 import type { End } from '../network.ts';
 import type { ClientMessage, ServerMessage } from '../reply.ts';
 import { encodeMessage, parseCommand } from './resp.ts';
@@ -10,7 +10,7 @@ type ServerEnd = End<ServerMessage, ClientMessage>;
 export class SocketEnd implements ServerEnd {
   readonly peerPlace: string;
   readonly #socket: Socket;
-  readonly #intercept: (command: Command) => boolean;
+  readonly #intercept: (command: RedisCommand) => boolean;
   #handlers: Parameters<ServerEnd['listen']>[0] | null = null;
   #unread = '';
   /** The replies to one chunk go out in one write, as those of Redis do. Null between chunks. */
@@ -18,7 +18,7 @@ export class SocketEnd implements ServerEnd {
   #isOpen = true;
 
   /** `intercept` returns true for a command that it has answered in the model's place. */
-  constructor(socket: Socket, intercept: (command: Command) => boolean) {
+  constructor(socket: Socket, intercept: (command: RedisCommand) => boolean) {
     this.peerPlace = socket.remoteAddress ?? '';
     this.#socket = socket;
     this.#intercept = intercept;

@@ -3,7 +3,7 @@ import { randomInt } from 'node:crypto';
 import { once } from 'node:events';
 import { createServer, type Server, type Socket } from 'node:net';
 import { must } from '../../../../src/core/primitives/assert.ts';
-import type { Command } from '../../../../src/redis/connections.ts';
+import type { RedisCommand } from '../../../../src/redis/connections.ts';
 import { SILENT_JOURNAL } from '../journal.ts';
 import { ModelServer } from '../model-server.ts';
 import { Network, type Place } from '../network.ts';
@@ -98,7 +98,7 @@ export class TcpServers {
   }
 
   /** Answers the commands that only real clients send. */
-  #intercept(server: TcpServer, end: SocketEnd, command: Command): boolean {
+  #intercept(server: TcpServer, end: SocketEnd, command: RedisCommand): boolean {
     const [name = '', first = '', second = ''] = command;
     switch (name.toLowerCase()) {
       case 'publish':

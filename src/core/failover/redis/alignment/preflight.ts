@@ -1,7 +1,7 @@
 /** Compares the servers of a declared group with its first master, for the plan of `group add`, `take` and `adopt`. */
 import type { GroupPlan, PlanFinding } from '../../../leader/requests.ts';
 import type { GroupKey, ReplicaId } from '../../../primitives/identifiers.ts';
-import type { Inspection } from '../../../promotion/control.ts';
+import type { ServerInspection } from '../../../promotion/control.ts';
 import { CLOCK_BARRED_MS, CLOCK_NAMED_MS, clockText } from '../../../promotion/eligibility.ts';
 import {
   carryFor,
@@ -20,8 +20,11 @@ import {
 } from '../../../promotion/server-settings.ts';
 import type { Command } from '../../../state/command.ts';
 
-export type Inspected = { readonly replica: ReplicaId; readonly inspection: Inspection };
-type Profiled = Pick<Inspection, 'report'> & { readonly replica: ReplicaId; readonly profile: ServerProfile };
+export type Inspected = { readonly replica: ReplicaId; readonly inspection: ServerInspection };
+type Profiled = Pick<ServerInspection, 'report'> & {
+  readonly replica: ReplicaId;
+  readonly profile: ServerProfile;
+};
 
 export type ComparisonTerms = {
   readonly alignSettings: boolean;
@@ -33,7 +36,7 @@ type Finding = Omit<PlanFinding, 'replica'> & { readonly kind: 'problem' | 'warn
 
 /** The inspected servers whose settings (profile) were read. Nodes of the first release do not read them. */
 const profiled = (
-  servers: readonly { readonly replica: ReplicaId; readonly inspection: Inspection | null }[],
+  servers: readonly { readonly replica: ReplicaId; readonly inspection: ServerInspection | null }[],
 ): Profiled[] =>
   servers.flatMap(({ replica, inspection }) =>
     inspection?.profile === undefined

@@ -3,7 +3,7 @@
  * this node gives its own result. The rounds and the quorum are in `core/detection`.
  */
 
-import { Confirmations, type Round } from '../../../detection/confirmation.ts';
+import { type ConfirmationRound, Confirmations } from '../../../detection/confirmation.ts';
 import {
   CONFIRMATION_PROBE_MS,
   type Observation,
@@ -36,7 +36,7 @@ export class ServerConfirmations extends Confirmations<Suspect> {
   readonly #deferred = new Set<Deferred>();
   readonly #context: Context;
 
-  constructor(context: Context, onProbeResult: (round: Round<Suspect>, now: Instant) => void) {
+  constructor(context: Context, onProbeResult: (round: ConfirmationRound<Suspect>, now: Instant) => void) {
     super({
       node: context,
       roundsAtOnce: LIMITS.groups,

@@ -20,7 +20,7 @@ import { IDENTITY_LEVEL, isBeingAdopted } from '../../../state/groups/accounts.t
 import { isBeingRestored, isLostToOtherTier } from '../../../state/queries.ts';
 import type { BrokerGroup, Replica } from '../../../state/state.ts';
 import { resistsFence } from '../retained.ts';
-import { controlSubject, lockedOutPeer, refOf, type Subject, takeServer } from './taking.ts';
+import { controlSubject, lockedOutPeer, type ReplicaContext, refOf, takeServer } from './taking.ts';
 import {
   holdingsText,
   lockedOutText,
@@ -81,7 +81,7 @@ export function noteDispute(run: GroupRun, { ref, outcome }: ControlDone): void 
     watchOf(run, ref.replica).isDisputed = true;
 }
 
-function watchReplica(subject: Subject, run: GroupRun): void {
+function watchReplica(subject: ReplicaContext, run: GroupRun): void {
   const { context, group, replica, now } = subject;
   const ref = refOf(subject);
   const evidence = context.evidenceStore.of(ref);
@@ -118,7 +118,7 @@ function watchReplica(subject: Subject, run: GroupRun): void {
  * have booted unfenced.
  */
 function answersOddly(
-  { context, group, replica }: Subject,
+  { context, group, replica }: ReplicaContext,
   run: GroupRun,
   { newest }: ReplicaEvidence,
 ): boolean {
@@ -143,7 +143,7 @@ function answersOddly(
   return report.follows?.address !== `${BLACKHOLE.host}:${BLACKHOLE.port}`;
 }
 
-function heed(subject: Subject, watch: IdentityWatch, outcome: ControlOutcome): void {
+function heed(subject: ReplicaContext, watch: IdentityWatch, outcome: ControlOutcome): void {
   if (outcome.kind === 'identified') applyIdentity(subject, watch, outcome.identity);
   if (outcome.kind !== 'failed' || outcome.reason !== 'refused') return;
   const probed = subject.context.evidenceStore.of(refOf(subject))?.newest.outcome;
@@ -158,7 +158,7 @@ function heed(subject: Subject, watch: IdentityWatch, outcome: ControlOutcome): 
  * Whether no other node reaches this server, and no server of its group replicates from it. A refused login is not
  * enough to hide a server from clients: a wrong `steeringSecret` on this node has the same effect.
  */
-function isCutOffFromItsGroup(subject: Subject): boolean {
+function isCutOffFromItsGroup(subject: ReplicaContext): boolean {
   const { context, group, replica, now } = subject;
   if (context.nodesThatReach(refOf(subject), now).length > 0) return false;
   const others = group.replicas
@@ -170,7 +170,7 @@ function isCutOffFromItsGroup(subject: Subject): boolean {
   return others.length > 0 && !isFollowed;
 }
 
-function applyIdentity(subject: Subject, watch: IdentityWatch, identity: ServerIdentity): void {
+function applyIdentity(subject: ReplicaContext, watch: IdentityWatch, identity: ServerIdentity): void {
   const { context, group, replica } = subject;
   const rank = identity.otherTier?.rank;
   if (
@@ -211,7 +211,7 @@ function applyIdentity(subject: Subject, watch: IdentityWatch, identity: ServerI
   } else takeBack(subject, identity, verdict.proof);
 }
 
-function takeBack(subject: Subject, identity: ServerIdentity, why: string): void {
+function takeBack(subject: ReplicaContext, identity: ServerIdentity, why: string): void {
   takeServer(subject, { identity, why, request: null }, (outcome, after) => {
     if (outcome.kind === 'done') setAlert(after, null);
     if (outcome.kind !== 'failed' || outcome.reason !== 'refused') return;
@@ -234,12 +234,12 @@ const IDENTITY_ALERTS = [
   'notTaken',
 ] as const;
 
-const isNotTaken = ({ context, group, replica }: Subject): boolean =>
+const isNotTaken = ({ context, group, replica }: ReplicaContext): boolean =>
   context.alerts.find('notTaken', aboutServer(group.key, replica.id)) !== null;
 
 /** Raises one identity alert for the address, and clears all others. Null clears them all. */
 function setAlert(
-  { context, group, replica, now }: Subject,
+  { context, group, replica, now }: ReplicaContext,
   alert: {
     readonly name: (typeof IDENTITY_ALERTS)[number];
     readonly text: string;
@@ -270,7 +270,7 @@ function setAlert(
  * command.
  */
 function noteStranger(
-  { context, group, replica, now }: Subject,
+  { context, group, replica, now }: ReplicaContext,
   watch: IdentityWatch,
   stranger: NonNullable<Replica['stranger']> | null,
 ): void {

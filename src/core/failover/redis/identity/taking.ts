@@ -21,7 +21,7 @@ import type { BrokerGroup, Replica } from '../../../state/state.ts';
 import { holdingsText, unknownServerAdvice, unknownServerText } from './unknown-server-texts.ts';
 
 /** The replica to act on, as the state describes it at `now`. Callbacks get the current time from `newest`. */
-export type Subject = {
+export type ReplicaContext = {
   readonly context: Context;
   readonly group: BrokerGroup;
   readonly replica: Replica;
@@ -29,10 +29,13 @@ export type Subject = {
   readonly newest: () => Instant;
 };
 
-export const refOf = ({ group, replica }: Subject): ReplicaRef => ({ group: group.key, replica: replica.id });
+export const refOf = ({ group, replica }: ReplicaContext): ReplicaRef => ({
+  group: group.key,
+  replica: replica.id,
+});
 
 /** Another node that reaches the server but is refused at login. Null unless this node's own probes get no answer. */
-export function lockedOutPeer(subject: Subject): NodeName | null {
+export function lockedOutPeer(subject: ReplicaContext): NodeName | null {
   const { context, now } = subject;
   const ref = refOf(subject);
   if (context.evidenceStore.of(ref)?.newest.outcome.kind !== 'silent') return null;
@@ -42,12 +45,12 @@ export function lockedOutPeer(subject: Subject): NodeName | null {
   return recent.find(({ said }) => isLockedOut(said))?.node ?? null;
 }
 
-type OnOutcome = (outcome: ControlOutcome, subject: Subject) => void;
+type OnOutcome = (outcome: ControlOutcome, subject: ReplicaContext) => void;
 
 const notDone = (detail: string): ControlOutcome => ({ kind: 'failed', reason: 'superseded', detail });
 
 /** Runs an action on the subject's server. `onOutcome` is called exactly once, whatever phase the group has by then. */
-export function controlSubject(subject: Subject, action: ControlAction, onOutcome: OnOutcome): void {
+export function controlSubject(subject: ReplicaContext, action: ControlAction, onOutcome: OnOutcome): void {
   const { context, group, replica, now, newest } = subject;
   const where = { ref: refOf(subject), address: replica.endpoints.client, broker: group.kind };
   const via = lockedOutPeer(subject) ?? context.viaFor(group, replica.id, now);
@@ -62,7 +65,7 @@ export function controlSubject(subject: Subject, action: ControlAction, onOutcom
   else onOutcome(notDone('another action on it is under way, or the leader is changing; try again'), subject);
 }
 
-function findManaged(context: Context, ref: ReplicaRef): Result<Pick<Subject, 'group' | 'replica'>> {
+function findManaged(context: Context, ref: ReplicaRef): Result<Pick<ReplicaContext, 'group' | 'replica'>> {
   const group = findGroup(context.state(), ref.group);
   if (group === null)
     return refused('unknownGroup', `No broker group ${ref.group} is declared.`, { field: 'group' });
@@ -95,7 +98,7 @@ type TakeOrder = {
 
 /** Fences and prepares the process that was identified. Supervision of the sync set attaches it to the master later. */
 export function takeServer(
-  subject: Subject,
+  subject: ReplicaContext,
   { identity, why, request }: TakeOrder,
   onOutcome: OnOutcome,
 ): void {
@@ -156,7 +159,7 @@ export function takeReplica(
   });
 }
 
-function refusalOf({ replica }: Subject, outcome: ControlOutcome): ClientReply {
+function refusalOf({ replica }: ReplicaContext, outcome: ControlOutcome): ClientReply {
   const { reason, detail } =
     outcome.kind === 'failed' ? outcome : { reason: 'refused', detail: outcome.kind };
   const message = `${replica.id} (${replica.endpoints.client}) cannot be taken: ${detail}`;
@@ -171,14 +174,14 @@ function findingOf(verdict: IdentityVerdict): string {
 }
 
 /** The replica names under which the server may still have pollux's admin user (the keeper). */
-function formerNamesOf({ context, group }: Subject, verdict: IdentityVerdict): ReplicaRef[] {
+function formerNamesOf({ context, group }: ReplicaContext, verdict: IdentityVerdict): ReplicaRef[] {
   const isElsewhere = verdict.kind === 'stranger' && verdict.cause === 'otherGroup';
   const { key, replicas } = (isElsewhere ? findGroup(context.state(), verdict.group) : null) ?? group;
   return replicas.map(({ id }) => ({ group: key, replica: id }));
 }
 
 function takeIdentified(
-  subject: Subject,
+  subject: ReplicaContext,
   request: TakeReplica,
   identity: ServerIdentity,
   reply: Reply,

@@ -4,7 +4,7 @@
  */
 
 import { aboutServer } from '../../../alerts/subject.ts';
-import type { Obstacle } from '../../../detection/evidence.ts';
+import type { ConnectionObstacle } from '../../../detection/evidence.ts';
 import type { Context } from '../../../leader/context.ts';
 import { featureState } from '../../../leader/feature-state.ts';
 import type { GroupRun } from '../../../leader/group-run.ts';
@@ -31,7 +31,7 @@ const obstaclesOf = featureState({
   create: () => ({ dueMs: 0, servers: new Map<ReplicaId, ObstacleWatch>() }),
 });
 
-type Blocked = Obstacle & { readonly node: NodeName };
+type Blocked = ConnectionObstacle & { readonly node: NodeName };
 
 function blockedNodes(
   context: Context,

@@ -11,7 +11,7 @@ import { LIMITS } from '../../../primitives/limits.ts';
 import type { Command } from '../../../state/command.ts';
 import { addressesOf } from '../../../state/groups/declare.ts';
 import { READERS_LEVEL } from '../../../state/groups/readers.ts';
-import type { MetadataState, Reader } from '../../../state/state.ts';
+import type { DeclaredReader, MetadataState } from '../../../state/state.ts';
 
 type Declared = Pick<GroupDeclaration, 'cluster' | 'name' | 'replicas'>;
 type Follower = { readonly address: string; readonly upstream: ReplicaId };
@@ -51,7 +51,7 @@ function outsidersOf({ replicas }: Declared, { servers }: GroupPlan): readonly F
  * Describes a replica that is not a member as a reader. Port 0 means a program that only reads the replication stream,
  * and has no listener of its own.
  */
-function readerAt(address: string): Reader {
+function readerAt(address: string): DeclaredReader {
   const name = address
     .replace(/[^\w.]+/g, '-')
     .slice(-LIMITS.readerNameCharacters)
@@ -65,21 +65,21 @@ function readerAt(address: string): Reader {
 /** The command that gives a reader a password. */
 export const readerAddCommand = (
   group: Pick<Declared, 'cluster' | 'name'>,
-  { name, role, address }: Pick<Reader, 'name' | 'role' | 'address'>,
+  { name, role, address }: Pick<DeclaredReader, 'name' | 'role' | 'address'>,
 ): string =>
   commandFor(group, 'group reader add', name, address === null ? { [role]: true } : { replica: address }, {
     out: 'FILE',
   });
 
 /** The readers that the state already has for this group. A watch-only group may have some before its adoption. */
-const declaredReaders = (state: MetadataState, { cluster, name }: Declared): readonly Reader[] =>
+const declaredReaders = (state: MetadataState, { cluster, name }: Declared): readonly DeclaredReader[] =>
   state.groups.get(groupKey(cluster, name))?.readers ?? [];
 
 function newReaders(
   state: MetadataState,
   declaration: Declared,
   outsiders: readonly Follower[],
-): readonly Reader[] {
+): readonly DeclaredReader[] {
   if (state.featureLevel < READERS_LEVEL) return [];
   const known = declaredReaders(state, declaration);
   return [...new Set(outsiders.map(({ address }) => address))]
@@ -119,7 +119,7 @@ function visitorWarnings(declaration: Declared, { servers }: GroupPlan): readonl
       .map(({ replica }) => replica);
     return ids.length === 0 ? [] : [{ replica: null, code, message: text(ids.join(', ')) }];
   };
-  const add = (name: string, role: Reader['role']): string =>
+  const add = (name: string, role: DeclaredReader['role']): string =>
     readerAddCommand(declaration, { name, role, address: null });
   return [
     ...warn(

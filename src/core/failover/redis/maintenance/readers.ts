@@ -18,7 +18,7 @@ import type { ControlOutcome } from '../../../promotion/control.ts';
 import type { MaintenanceTask } from '../../../promotion/maintenance.ts';
 import { readerUser } from '../../../state/groups/readers.ts';
 import { masterOf } from '../../../state/queries.ts';
-import type { BrokerGroup, Reader, Replica } from '../../../state/state.ts';
+import type { BrokerGroup, DeclaredReader, Replica } from '../../../state/state.ts';
 import { readerAddCommand } from './reader-plan.ts';
 import { hasMaintenance, issueMaintenance, pacedMs } from './tasks.ts';
 
@@ -37,13 +37,13 @@ const NEXT_SOURCE_AFTER_MS = 15_000;
 type Admission = {
   /** The epoch, the server's run id, and whether the server was in the sync set, at the time of the attempt. */
   readonly key: string;
-  readonly readers: readonly Reader[];
+  readonly readers: readonly DeclaredReader[];
   dueMs: number;
   refusal: string | null;
 };
 
 type ReaderWatch = {
-  readonly reader: Reader;
+  readonly reader: DeclaredReader;
   /** When the reader was last seen without any problem. */
   wellMs: number;
   /** When an outside replica is next checked. It is checked at once if the slaves that can feed it change. */
@@ -203,7 +203,7 @@ function pointReader(
   watch.dueMs = now.monotonicMs + pacedMs(context, hasFailedLong ? REPEAT_MS : RETRY_MS);
 }
 
-const removalText = (group: BrokerGroup, { name }: Reader): string =>
+const removalText = (group: BrokerGroup, { name }: DeclaredReader): string =>
   `If it is no longer needed: ${commandFor(group, 'group reader remove', name)}`;
 
 /** The words that follow the reader's name in its alert; null while nothing is known to be wrong. */
@@ -232,7 +232,7 @@ function troubleOf(
 
 function failureText(
   group: BrokerGroup,
-  reader: Reader,
+  reader: DeclaredReader,
   { reason, detail }: Extract<ControlOutcome, { kind: 'failed' }>,
 ): string {
   if (reason === 'mismatch')

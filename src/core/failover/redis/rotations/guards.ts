@@ -32,7 +32,7 @@ const BLIP_MS = 1_000;
 /** A one-off event, such as a failover, counts as a finding for this long. */
 const REMEMBERED_MS = 1_000;
 
-export type Finding = {
+export type GuardFinding = {
   readonly cause: Exclude<PauseCause, 'operator'>;
   /** Identifies the finding from one evaluation to the next. */
   readonly subject: string;
@@ -54,20 +54,25 @@ type Look = {
   readonly now: Instant;
 };
 
-const finding = (cause: Finding['cause'], subject: string, detail: string, patienceMs = 0): Finding => ({
+const finding = (
+  cause: GuardFinding['cause'],
+  subject: string,
+  detail: string,
+  patienceMs = 0,
+): GuardFinding => ({
   cause,
   subject: `${cause} ${subject}`,
   detail,
   patienceMs,
 });
 
-const stall = (group: GroupKey, forMs: number): Finding =>
+const stall = (group: GroupKey, forMs: number): GuardFinding =>
   finding('stall', group, `${group} acknowledged nothing for ${durationText(forMs)}`);
 
 const isInMove = ({ context }: Look, movable: Movable): boolean =>
   context.state().drillMoves.get(movableKey(movable))?.state === 'moving';
 
-function ofSlave({ context, limits, now }: Look, group: BrokerGroup, { id }: Replica): Finding | null {
+function ofSlave({ context, limits, now }: Look, group: BrokerGroup, { id }: Replica): GuardFinding | null {
   const { key } = group;
   const isMember = activeSyncSet(group)?.members.some(({ replica }) => replica === id) === true;
   const isLinked = isLinkedTo(context, group, id, now);
@@ -88,7 +93,7 @@ function ofSlave({ context, limits, now }: Look, group: BrokerGroup, { id }: Rep
   );
 }
 
-function* ofGroup(look: Look, group: BrokerGroup): Generator<Finding> {
+function* ofGroup(look: Look, group: BrokerGroup): Generator<GuardFinding> {
   const { context, limits, excused, now } = look;
   const { key, phase, master } = group;
   if (group.watchOnly || master === null) return;
@@ -115,7 +120,7 @@ function* ofGroup(look: Look, group: BrokerGroup): Generator<Finding> {
   }
 }
 
-function* ofSet(look: Look, set: BrokerSet): Generator<Finding> {
+function* ofSet(look: Look, set: BrokerSet): Generator<GuardFinding> {
   const { elections, limits, excused, now } = look;
   const subject = `set ${set.name}`;
   if (wasNeverMastered(set)) return;
@@ -140,14 +145,14 @@ function* ofSet(look: Look, set: BrokerSet): Generator<Finding> {
   }
 }
 
-function* ofProbes({ context, probes, limits, now }: Look): Generator<Finding> {
+function* ofProbes({ context, probes, limits, now }: Look): Generator<GuardFinding> {
   for (const move of context.state().drillMoves.values()) {
     const why = move.state === 'moving' ? probes.whyStalled(move, limits.stallMs, now) : null;
     if (why !== null) yield finding('stall', `${movableKey(move)} probes`, `${move.group} ${why}`);
   }
 }
 
-function* findingsOf(look: Look): Generator<Finding> {
+function* findingsOf(look: Look): Generator<GuardFinding> {
   const { groups, brokerSets, stops } = look.context.state();
   // No evacuation begins while an operator has paused automation, because the pause would block the return.
   for (const stop of stops.slice(0, 1))
@@ -163,11 +168,11 @@ function* findingsOf(look: Look): Generator<Finding> {
   for (const set of brokerSets.values()) yield* ofSet(look, set);
 }
 
-export type Verdict = {
+export type GuardVerdict = {
   /** The first finding, however recent. */
-  readonly first: Finding | null;
+  readonly first: GuardFinding | null;
   /** The first finding that has lasted long enough to pause a rotation. */
-  readonly lasting: Finding | null;
+  readonly lasting: GuardFinding | null;
   /**
    * True if there are no findings, or only momentary ones such as a late answer. With many servers there are always
    * some of those, and the system must still count as healthy.
@@ -175,13 +180,13 @@ export type Verdict = {
   readonly isWell: boolean;
 };
 
-export class Guards {
+export class RotationGuards {
   readonly #context: Context;
   readonly #elections: PlannedElections;
   readonly #probes: ProbedGaps;
   /** When each finding of the last evaluation first appeared. */
   #sinceMs = new Map<string, number>();
-  #event: { readonly finding: Finding; readonly atMs: number } | null = null;
+  #event: { readonly finding: GuardFinding; readonly atMs: number } | null = null;
 
   constructor(context: Context, elections: PlannedElections, probes: ProbedGaps) {
     this.#context = context;
@@ -195,7 +200,7 @@ export class Guards {
   }
 
   /** The current findings. Calling this changes nothing. */
-  findings(limits: Look['limits'], excused: SiteName | null, now: Instant): Generator<Finding> {
+  findings(limits: Look['limits'], excused: SiteName | null, now: Instant): Generator<GuardFinding> {
     return findingsOf({
       context: this.#context,
       elections: this.#elections,
@@ -206,13 +211,13 @@ export class Guards {
     });
   }
 
-  look(limits: Look['limits'], excused: SiteName | null, now: Instant): Verdict {
+  look(limits: Look['limits'], excused: SiteName | null, now: Instant): GuardVerdict {
     const isRecent = this.#event !== null && now.monotonicMs - this.#event.atMs < REMEMBERED_MS;
     const found = [
       ...(this.#event && isRecent ? [this.#event.finding] : []),
       ...this.findings(limits, excused, now),
     ];
-    const sinceMs = ({ subject }: Finding): number => this.#sinceMs.get(subject) ?? now.monotonicMs;
+    const sinceMs = ({ subject }: GuardFinding): number => this.#sinceMs.get(subject) ?? now.monotonicMs;
     const lasting = found.find((one) => now.monotonicMs - sinceMs(one) >= one.patienceMs) ?? null;
     const isWell = lasting === null && found.every((one) => now.monotonicMs - sinceMs(one) < BLIP_MS);
     this.#sinceMs = new Map(found.map((one) => [one.subject, sinceMs(one)]));
@@ -230,7 +235,7 @@ export class Guards {
   }
 }
 
-function findingIn(command: Command, stallMs: number): Finding | null {
+function findingIn(command: Command, stallMs: number): GuardFinding | null {
   if (command.type === 'group.fence' && command.reason !== 'switchover')
     return finding(
       'failure',

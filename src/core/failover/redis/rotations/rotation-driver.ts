@@ -16,11 +16,11 @@ import {
   type Rotation,
   runningRotation,
 } from '../../../state/rotations/report-queries.ts';
-import type { Pause, RotationTerms, Step } from '../../../state/rotations/report-state.ts';
+import type { Pause, RotationStep, RotationTerms } from '../../../state/rotations/report-state.ts';
 import { neededMs } from '../../../state/rotations/windows.ts';
 import type { ProbedGaps } from '../site-moves/probed-gaps.ts';
-import { Guards, type Verdict } from './guards.ts';
-import { Scheduler } from './scheduler.ts';
+import { type GuardVerdict, RotationGuards } from './guards.ts';
+import { RotationScheduler } from './scheduler.ts';
 import { StalledRotation } from './stalled-rotation.ts';
 
 const LOOK_EVERY_MS = 40;
@@ -33,13 +33,13 @@ const STEPS_PER_IDC = 3;
 /** The most findings of the guards that a rotation's plan lists. */
 const FINDINGS_SHOWN = 8;
 
-const NOTHING_FOUND: Verdict = { first: null, lasting: null, isWell: true };
+const NOTHING_FOUND: GuardVerdict = { first: null, lasting: null, isWell: true };
 
 export class RotationDriver {
   readonly #context: Context;
-  readonly #guards: Guards;
+  readonly #guards: RotationGuards;
   readonly #stalled: StalledRotation;
-  readonly #scheduler: Scheduler;
+  readonly #scheduler: RotationScheduler;
   #proposed: { readonly type: Command['type']; readonly atMs: number } | null = null;
   #lookedMs = Number.NEGATIVE_INFINITY;
   #verdict = NOTHING_FOUND;
@@ -51,9 +51,9 @@ export class RotationDriver {
 
   constructor(context: Context, elections: PlannedElections, probes: ProbedGaps) {
     this.#context = context;
-    this.#guards = new Guards(context, elections, probes);
+    this.#guards = new RotationGuards(context, elections, probes);
     this.#stalled = new StalledRotation(context);
-    this.#scheduler = new Scheduler(context, this.#guards);
+    this.#scheduler = new RotationScheduler(context, this.#guards);
   }
 
   clear(): void {
@@ -142,11 +142,11 @@ export class RotationDriver {
    * How long the IDC has been kept empty. It is the longer of the wall time and this leader's monotonic time, so that a
    * clock that is set back cannot prolong the step.
    */
-  #heldForMs({ startedWallMs, pausedMs }: Step, now: Instant): number {
+  #heldForMs({ startedWallMs, pausedMs }: RotationStep, now: Instant): number {
     return Math.max(now.wallMs - (startedWallMs ?? now.wallMs) - pausedMs, this.#seenForMs(now));
   }
 
-  #guard({ terms }: Rotation, step: Step, now: Instant): Verdict {
+  #guard({ terms }: Rotation, step: RotationStep, now: Instant): GuardVerdict {
     if (now.monotonicMs - this.#guardedMs < GUARD_EVERY_MS) return this.#verdict;
     this.#guardedMs = now.monotonicMs;
     this.#verdict = this.#guards.look(terms.guards, step.kind === 'evacuation' ? null : step.idc, now);

@@ -12,18 +12,18 @@ import { AUTOMATIC_BY } from '../../../state/rotations/report-queries.ts';
 import type { Schedule } from '../../../state/rotations/report-state.ts';
 import { checkRotationBegin } from '../../../state/rotations/rotations.ts';
 import { dueWindow, neededMs, type Window } from '../../../state/rotations/windows.ts';
-import type { Guards } from './guards.ts';
+import type { RotationGuards } from './guards.ts';
 
 const LOOK_EVERY_MS = 1_000;
 
-export class Scheduler {
+export class RotationScheduler {
   readonly #context: Context;
-  readonly #guards: Guards;
+  readonly #guards: RotationGuards;
   /** What each schedule with a due window was waiting for at the last check. */
   #waitedFor = new Map<string, string>();
   #lookedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(context: Context, guards: Guards) {
+  constructor(context: Context, guards: RotationGuards) {
     this.#context = context;
     this.#guards = guards;
   }

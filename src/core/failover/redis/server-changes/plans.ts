@@ -18,7 +18,7 @@ import { commandFor } from '../../../primitives/command-line.ts';
 import type { GroupKey, ReplicaId } from '../../../primitives/identifiers.ts';
 import type { Instant } from '../../../primitives/instant.ts';
 import { accepted, type Result, refused } from '../../../primitives/refusal.ts';
-import type { ControlOutcome, Inspection } from '../../../promotion/control.ts';
+import type { ControlOutcome, ServerInspection } from '../../../promotion/control.ts';
 import { isSetAside, whyNeeded } from '../../../promotion/draining.ts';
 import { survives } from '../../../promotion/predict.ts';
 import { publishedWaitCount, ruleOfMembers, waitCountForAnyMaster } from '../../../promotion/write-rule.ts';
@@ -162,14 +162,14 @@ export function orderReplica(
   else reply(refused('preflightFailed', `Nothing was changed: ${problem.message}`, { field: 'replica' }));
 }
 
-const inspectionOf = ({ servers }: GroupPlan, id: ReplicaId): Inspection | null =>
+const inspectionOf = ({ servers }: GroupPlan, id: ReplicaId): ServerInspection | null =>
   servers.find(({ replica }) => replica === id)?.inspection ?? null;
 
 /**
  * Whether the server is a former slave of this group, and so holds no data of its own. It may have been cut off several
  * epochs ago.
  */
-function isCopyOf({ replicas, reigns }: BrokerGroup, inspection: Inspection | null): boolean {
+function isCopyOf({ replicas, reigns }: BrokerGroup, inspection: ServerInspection | null): boolean {
   const followed = inspection?.report.follows?.address.toLowerCase();
   if (followed === undefined) return false;
   return (

@@ -2,7 +2,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { must } from '../../../../../src/core/primitives/assert.ts';
 import type { Command } from '../../../../../src/core/state/command.ts';
-import type { Report, RotationTerms } from '../../../../../src/core/state/rotations/report-state.ts';
+import type {
+  RotationTerms,
+  StoredDrillReport,
+} from '../../../../../src/core/state/rotations/report-state.ts';
 import { IDC_A, IDC_B } from '../../../state/broker-set-fixture.ts';
 import { command, NIGHTLY, scheduleRule, terms } from '../../../state/rotations/rotation-fixture.ts';
 import { adoptedGroup, type GroupTier, KEY } from '../adopted-group.ts';
@@ -28,7 +31,8 @@ function rotating(given: RotationTerms = terms()): GroupTier {
   return tier;
 }
 
-const reportOf = (tier: GroupTier): Report => must(tier.state.reports.at(-1), 'a rotation was begun');
+const reportOf = (tier: GroupTier): StoredDrillReport =>
+  must(tier.state.reports.at(-1), 'a rotation was begun');
 const rowOf = (tier: GroupTier) => must(tier.state.reportRows.get(KEY), 'the group takes part');
 const stepsOf = (tier: GroupTier): string =>
   reportOf(tier)
@@ -42,7 +46,7 @@ function holding(given: RotationTerms): GroupTier {
   return tier;
 }
 
-function ends(tier: GroupTier, outcome: Report['outcome'], master = M): void {
+function ends(tier: GroupTier, outcome: StoredDrillReport['outcome'], master = M): void {
   tier.until(() => tier.tier.leader() !== null && reportOf(tier).outcome !== 'running', 'the end', 120_000);
   assert.equal(reportOf(tier).outcome, outcome, JSON.stringify(reportOf(tier)));
   assert.deepEqual([tier.group.master, tier.state.idcStates.size], [master, 0]);
