@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import library, { type Producer } from 'rocketmq-client-nodejs';
 import { clientOptionsOf } from '../../../src/sdk/external/rocketmq-client.ts';
 import { withCheaperRequests } from '../../../src/sdk/external/rocketmq-requests.ts';
@@ -7,12 +7,15 @@ import { withCheaperRequests } from '../../../src/sdk/external/rocketmq-requests
 const sessionCredentials = { accessKey: 'shop', accessSecret: 'secret' };
 
 /** The producer is never started, so it connects to nothing. */
-const newProducer = (): Producer =>
-  new library.Producer(clientOptionsOf('127.0.0.1:1', { rocketmq: { sessionCredentials } }));
+function newProducer(t: TestContext): Producer {
+  const producer = new library.Producer(clientOptionsOf('127.0.0.1:1', { rocketmq: { sessionCredentials } }));
+  t.after(() => producer.getRpcClientManager().close());
+  return producer;
+}
 
 test('headers are built once a second, and equal those of the client but for a new request id', (t) => {
   t.mock.timers.enable({ apis: ['Date'], now: 1_000 });
-  const producer = newProducer();
+  const producer = newProducer(t);
   const stock = producer.getRequestMetadata.bind(producer);
   const builds = t.mock.method(producer, 'getRequestMetadata');
   withCheaperRequests(producer);
@@ -29,7 +32,7 @@ test('headers are built once a second, and equal those of the client but for a n
 });
 
 test("a send captures no stack, and leaves the application's limit as it was, also if it throws", (t) => {
-  const producer = newProducer();
+  const producer = newProducer(t);
   const requests = producer.getRpcClientManager();
   t.mock.method(requests, 'sendMessage', () => {
     throw new Error('no channel');
