@@ -1,10 +1,10 @@
 /** Generates the last section of each start page. The text before that section is written by hand. */
 import { readFileSync } from 'node:fs';
-import { AUDIENCES, type Audience } from '../../src/cli/audiences.ts';
+import { AUDIENCES, type HelpAudience } from '../../src/cli/audiences.ts';
 
 const HEADING = '## Your commands';
 
-function startPage({ name, startPage: file, commands }: Audience): string {
+function startPage({ name, startPage: file, commands }: HelpAudience): string {
   const [written = ''] = readFileSync(file, 'utf8').split(`\n${HEADING}\n`);
   const rows = commands.map(
     ([spelling, purpose]) =>

@@ -3,7 +3,7 @@
  * them, and the start pages of the manual end with them.
  */
 
-export type Audience = {
+export type HelpAudience = {
   /** The word after `pollux help`. */
   readonly name: string;
   readonly title: string;
@@ -24,7 +24,7 @@ const DATACENTRES = [
 
 const FLOWS = ['flows', 'see which consumer groups are behind, and why'] as const;
 
-export const AUDIENCES: readonly Audience[] = [
+export const AUDIENCES: readonly HelpAudience[] = [
   {
     name: 'redis',
     title: 'You run Redis',

@@ -1,6 +1,6 @@
 /** What pollux changes in commander's help, and adds to it. Texts that commander does not wrap fit into 80 columns. */
 import { Help } from 'commander';
-import { AUDIENCES, type Audience } from './audiences.ts';
+import { AUDIENCES, type HelpAudience } from './audiences.ts';
 import { EXIT } from './outcome.ts';
 import type { AnyCommand } from './register.ts';
 
@@ -33,7 +33,7 @@ function firstCommandsText(columns: number): string {
   return ['Start with the dozen commands for your work:', ...lines].join('\n');
 }
 
-function audienceText({ title, startPage, commands }: Audience): string {
+function audienceText({ title, startPage, commands }: HelpAudience): string {
   const width = Math.max(...commands.map(([spelling]) => spelling.length));
   return [
     `${title}. These commands do most of your work:`,
