@@ -6,7 +6,7 @@
 
 import { aboutGroup } from '../../../alerts/subject.ts';
 import type { DiskFailure } from '../../../detection/evidence.ts';
-import { busyTimeoutEndsMs, isBusy, type ObserverInput } from '../../../detection/suspicion.ts';
+import { busyTimeoutEndsMs, isBusy, type ObserverInput, silenceSince } from '../../../detection/suspicion.ts';
 import { authorOf, lifting } from '../../../leader/brakes.ts';
 import type { Context } from '../../../leader/context.ts';
 import { featureState } from '../../../leader/feature-state.ts';
@@ -69,7 +69,7 @@ function handleTrouble(subject: Subject): Trouble | null {
   const evidence = context.evidenceStore.of(ref);
   if (evidence === null || (evidence.host === null && evidence.unable === null)) return null;
   const observer = observerOf(context, group, { ref, incarnation: masterIncarnation(group) }, now);
-  const silentMs = now.monotonicMs - (evidence.heardAtMs ?? 0);
+  const silentMs = silenceSince(observer, evidence.heardAtMs ?? 0);
   if (silentMs >= BUSY_ALERT_AFTER_MS) return busyTrouble(subject, observer);
   const cause = evidence.unable?.cause;
   if (cause === undefined || cause === 'readOnly') return null;
