@@ -4,6 +4,8 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs
 import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { buildSync } from 'esbuild';
+import type { Machine } from '../support/machine.ts';
+import { polluxEntry } from '../support/pollux-process.ts';
 import { repositoryRoot } from '../support/repository.ts';
 
 export type FormerBuild = {
@@ -85,3 +87,9 @@ export function buildFormer(release: string): FormerBuild {
   const fileOf = (name: keyof typeof ENTRY_POINTS): string => path.join(outdir, `${name}.js`);
   return { entry: fileOf('pollux'), producerFile: fileOf('producer'), packageFile: fileOf, remove };
 }
+
+/** A machine whose node runs the command that `entry` names at each start, instead of this build's. */
+export const withEntry = (machine: Machine, entry: () => string): Machine => ({
+  address: machine.address,
+  command: (line) => machine.command(line.map((word) => (word === polluxEntry ? entry() : word))),
+});

@@ -7,10 +7,11 @@ import type { Producer } from '../../src/sdk/producer.ts';
 import { eventually } from '../support/eventually.ts';
 import { type Ground, type GroundServer, prepareGround } from '../support/ground.ts';
 import { LOOPBACK } from '../support/machine.ts';
-import { type Ended, polluxEntry, runPollux } from '../support/pollux-process.ts';
+import { type Ended, runPollux } from '../support/pollux-process.ts';
 import { readBack } from '../support/read-back.ts';
 import { PATIENT_CONSENSUS, type TierNode } from '../support/tier.ts';
 import { startWriteLoad, type WriteLoad } from '../support/write-load.ts';
+import { withEntry } from './former-build.ts';
 
 export const GROUP = 'orders-a';
 /** Further acknowledged writes that each writer has to get after each step. */
@@ -66,11 +67,8 @@ export class UpgradedTier {
   /** All nodes run `formerEntry`, and manage one group with two servers in idc-a and one in idc-b. */
   static async start(formerEntry: string): Promise<UpgradedTier> {
     const programs = new Map<string, string>();
-    const machineFor = async (_site: string, name: string) => ({
-      ...LOOPBACK,
-      command: (line: readonly string[]) =>
-        line.map((word) => (word === polluxEntry ? (programs.get(name) ?? formerEntry) : word)),
-    });
+    const machineFor = async (_site: string, name: string) =>
+      withEntry(LOOPBACK, () => programs.get(name) ?? formerEntry);
     const consensus = { ...PATIENT_CONSENSUS, entriesBeforeSnapshot: ENTRIES_BEFORE_SNAPSHOT };
     const ground = await prepareGround({
       layout: [{ group: GROUP, sites: ['idc-a', 'idc-a', 'idc-b'] }],

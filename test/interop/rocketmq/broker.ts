@@ -103,6 +103,9 @@ export class Broker {
   readonly address: string;
   /** Its logs are in `logs/rocketmqlogs` there. */
   readonly home: string;
+  readonly configFile: string;
+  /** A broker that is planned without our jar loads the jars in this folder at each start. */
+  readonly libFolder: string;
   readonly #process: JavaProcess;
   readonly #directory: string;
 
@@ -111,8 +114,9 @@ export class Broker {
     this.place = place;
     this.address = `${host.address}:${PORT}`;
     this.#directory = join(directory, host.name);
-    const configFile = join(directory, `${host.name}.properties`);
+    this.configFile = join(directory, `${host.name}.properties`);
     this.home = join(directory, `${host.name}-home`);
+    this.libFolder = join(this.home, 'lib');
     const { position = 0, settings: further } = place;
     const role =
       place.fixedRoles === true
@@ -141,13 +145,13 @@ export class Broker {
       writeFileSync(join(this.home, path), text);
     }
     if (place.idleTopics) storeIdleTopics(this.#directory, place.idleTopics);
-    writeFileSync(configFile, propertiesOf(settings));
+    writeFileSync(this.configFile, propertiesOf(settings));
     this.#process = new JavaProcess(host, {
       jars,
       version: place.release ?? VERSIONS[place.version],
       main: 'org.apache.rocketmq.broker.BrokerStartup',
-      parameters: ['-c', configFile],
-      ...((place.hasHook || place.hasPlugIn) && { classes: BROKER_HOOK }),
+      parameters: ['-c', this.configFile],
+      classes: place.hasHook || place.hasPlugIn ? BROKER_HOOK : join(this.libFolder, '*'),
       properties: { 'rocketmq.zone': place.idc, ...tlsModeFor(place.properties), ...place.properties },
       home: this.home,
       says: 'boot success',

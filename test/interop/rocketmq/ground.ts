@@ -75,6 +75,8 @@ export type GroundPlan = {
   };
   /** Options of Node.js for each of our nodes. */
   readonly processOptions?: readonly string[];
+  /** The file of the command `pollux` that a node runs at its next start, if that can be another release's. */
+  readonly entryOf?: (node: string) => string;
 };
 /** Called before anything runs; it may write files into the directory. */
 export type GroundPlanner = (directory: string, sites: Sites) => GroundPlan | Promise<GroundPlan>;

@@ -1,7 +1,8 @@
 /** Three nodes of ours, a host at each site. */
 import { copyFileSync, rmSync } from 'node:fs';
 import { basename, join } from 'node:path';
-import { runPollux } from '../../support/pollux-process.ts';
+import { withEntry } from '../../real/former-build.ts';
+import { polluxEntry, runPollux } from '../../support/pollux-process.ts';
 import { ELECTION, repeatOn } from '../../support/repeat-on.ts';
 import type { Sites } from '../../support/sites.ts';
 import { foundTier, type TierNode as PolluxNode, startTier, type Tier } from '../../support/tier.ts';
@@ -22,7 +23,8 @@ export async function startPolluxTier(
   plan?: GroundPlan,
 ): Promise<RocketmqTier> {
   const tier = await startTier({
-    machineFor: (site, name) => sites.host(site, name),
+    machineFor: async (site, name) =>
+      withEntry(await sites.host(site, name), () => plan?.entryOf?.(name) ?? polluxEntry),
     timing: 'default',
     configuration: plan?.configuration ?? FOR_QUICK_CLIENTS,
     processOptions: () => plan?.processOptions ?? [],
