@@ -229,7 +229,7 @@ counts 128 bytes more than its key and value. A control character counts six byt
 
 A node with a full state peaks at about 1 GB. Give it 1.5 GB of memory, or 2 GB if it may have to load the leader's snapshot while
 it holds its own state. The heap of the governance worker comes on top, and is limited to 512 MB. With its worker, the leader of a full
-state peaks at [about 1.3 GB](../figures.md#a-full-state) while no broker answers.
+state peaks at about 1.2 GB while no broker answers. [Figures](../figures.md#a-full-state) has the peaks during a snapshot and its transfer.
 
 On a slow machine, a restart or a snapshot of a full state can cost an election at the default \`consensus.electionTimeoutMs\`.
 Raise it to 3,000 ms there; the election after a leader fails then takes longer.
