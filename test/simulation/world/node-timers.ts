@@ -38,10 +38,12 @@ export class NodeTimers implements Timers {
   }
 
   #schedule({ id }: TimerHandle, delayMs: number, run: () => void): void {
-    this.#world.at(delayMs / this.#clock.rate, () =>
-      this.#process.timer(() => {
-        if (!this.#cleared.has(id)) run();
-      }),
-    );
+    const runUnlessCleared = (): void => {
+      if (!this.#cleared.has(id)) run();
+    };
+    this.#world.at(delayMs / this.#clock.rate, () => {
+      // Node forgets a cleared timer, so a process under load must not spend processor time on it.
+      if (!this.#cleared.has(id)) this.#process.timer(runUnlessCleared);
+    });
   }
 }

@@ -68,6 +68,19 @@ test('timers run by the clock of their node, wait while it stands still, and die
   assert.equal(fired.length, count);
 });
 
+test('a process under load spends no time on timers that it has cleared', async () => {
+  const { world, of } = environments();
+  const { timers } = of.get(A) ?? assert.fail();
+  world.node(A).setLoad({ callbackMs: 1, clientsMs: 100 });
+  for (let count = 0; count < 1_000; count += 1) timers.clear(timers.setTimeout(assert.fail, 10));
+  let hasFired = false;
+  timers.setTimeout(() => {
+    hasFired = true;
+  }, 20);
+  await world.run(200);
+  assert.ok(hasFired);
+});
+
 test('what arrives for a process waits while it stands still and is dropped when it ended', async () => {
   const { world, of } = environments();
   const arrived: string[] = [];
