@@ -20,6 +20,9 @@ import {
   THREE,
 } from './set-ups.ts';
 
+/** The lives never yield, so node:test reports nothing until the last one has ended. */
+const PROGRESS_EVERY_LIVES = 100;
+
 function worldOf(traits: Partial<FakeBroker>, seed: number): BrokerTier {
   const world = runningSet(traits, seed % 2 === 0 ? FOUR : THREE, seed);
   if (seed % 3 === 0) blockOnShortage(world);
@@ -60,6 +63,9 @@ function runLives(t: TestContext, { count, begin, judge = losesNothing, moreFaul
     totals.elections += world.logged.filter((line) => line.endsWith('brokerSet.elected')).length - 1;
     totals.dropsByNodes += world.logged.filter((line) => line.endsWith('brokerSet.membersStuck')).length;
     totals.acknowledged += world.acknowledged.size;
+    const lived = seed - SEED + 1;
+    if (lived % PROGRESS_EVERY_LIVES === 0)
+      console.error(`  ${t.name}: ${lived} of ${count} lives, ${failures.length} failed`);
   }
   t.diagnostic(JSON.stringify(totals));
   assert.ok(failures.length === 0, failures.join('\n'));
