@@ -187,7 +187,8 @@ async function move(connect: Connect, planned: Planned, order: Reposition): Prom
   if (commits.length === 0) return [];
   const reset = (fields: BrokerAdminRequest['fields']): BrokerAdminRequest => ({
     code: ADMIN_REQUEST.resetOffset,
-    fields: { topic, group: consumerGroup, ...fields },
+    // The plug-in would otherwise fail the request while a member is silent, and the other queues would stay unmoved.
+    fields: { topic, group: consumerGroup, polluxCommitsAtSlaves: true, ...fields },
   });
   const timestamp = to === 'now' ? -1 : to === 'earliest' ? 0 : to;
   const requests = {
@@ -200,8 +201,8 @@ async function move(connect: Connect, planned: Planned, order: Reposition): Prom
   }[method];
   const done = await connect(place.masterAddress, (master) => askEach(master, requests));
   if (!done.ok) return [done.refusal];
-  // Commit the offsets on the slaves too, since one of them may be the next master. By themselves they copy offsets
-  // only every 12 s, and in RocketMQ 5.5.0 never.
+  // Commit the offsets on the slaves too, since one of them may be the next master. Without the plug-in they copy
+  // offsets only every 12 s, and in RocketMQ 5.5.0 never.
   const commitAt = async (slaveAddress: string): Promise<Result<unknown>> => {
     const commit = () => connect(slaveAddress, (slave) => askEach(slave, commits));
     const first = await commit();

@@ -1,6 +1,6 @@
 /** A small broker, in controller mode as a rule, with its own directory, that is killed and started again with what it had. */
 
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { connectorOf } from '../../../src/brokers/rocketmq/requests.ts';
 import { advisedLines, PERIODS } from '../../../src/core/broker-config/advised.ts';
@@ -10,8 +10,8 @@ import { type BrokerExtras, CLUSTER, type Idc, type Settings } from './ground.ts
 import { BROKER_HOOK, type Jars, VERSIONS } from './jars.ts';
 import { JavaProcess } from './java-process.ts';
 
-const PORT = 10_911;
-export const REPLICATION_PORT = PORT + 1;
+export const BROKER_PORT = 10_911;
+export const REPLICATION_PORT = BROKER_PORT + 1;
 
 export type BrokerTimes = 'short' | 'default';
 
@@ -101,7 +101,6 @@ export class Broker {
   readonly host: Host;
   readonly place: BrokerPlace;
   readonly address: string;
-  /** Its logs are in `logs/rocketmqlogs` there. */
   readonly home: string;
   readonly configFile: string;
   /** A broker that is planned without our jar loads the jars in this folder at each start. */
@@ -112,7 +111,7 @@ export class Broker {
   constructor(host: Host, place: BrokerPlace, jars: Jars, directory: string) {
     this.host = host;
     this.place = place;
-    this.address = `${host.address}:${PORT}`;
+    this.address = `${host.address}:${BROKER_PORT}`;
     this.#directory = join(directory, host.name);
     this.configFile = join(directory, `${host.name}.properties`);
     this.home = join(directory, `${host.name}-home`);
@@ -128,7 +127,7 @@ export class Broker {
       ...role,
       brokerIP1: host.address,
       brokerIP2: host.address,
-      listenPort: PORT,
+      listenPort: BROKER_PORT,
       namesrvAddr: place.nameServers,
       autoCreateTopicEnable: false,
       // By default a broker refuses a send that has waited 200 ms, and brokers that boot beside it take the processors.
@@ -160,6 +159,10 @@ export class Broker {
 
   get name(): string {
     return this.host.name;
+  }
+
+  log(): string {
+    return readFileSync(join(this.home, 'logs/rocketmqlogs/broker.log'), 'utf8');
   }
 
   isRunning(): boolean {

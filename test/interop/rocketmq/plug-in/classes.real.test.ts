@@ -21,6 +21,11 @@ const CHECKS = {
   epochs: { file: 'CompleteEpochFile.java', what: 'an epoch without messages does not defeat truncation' },
   sends: { file: 'WaitingSends.java', what: 'only a confirmed send gets SEND_OK' },
   gate: { file: 'WriteGate.java', what: 'a master steps down only after the sends that it has admitted' },
+  offsets: { file: 'OffsetJournal.java', what: 'every member has the offsets of a confirmed round' },
+  progress: {
+    file: 'OffsetCopier.java',
+    what: 'a replaced master gives up its own progress with transactions',
+  },
 } as const;
 
 type SourceBug = { readonly check: keyof typeof CHECKS; readonly from: string; readonly to: string };
@@ -51,6 +56,14 @@ const BUGS: Readonly<Record<string, SourceBug>> = {
   'a probation ends although the slave lags': { check: 'probation', from: '!isOver(nowMs)', to: 'false' },
   'a send outlives its epoch': { check: 'sends', from: 'hasEnded || ', to: '' },
   'the gate does not wait': { check: 'gate', from: '!admitted.isEmpty() &&', to: 'isOpen &&' },
+  'only rising offsets are copied': { check: 'offsets', from: 'offset != offset', to: 'offset < offset' },
+  'the cursor of another epoch counts': { check: 'offsets', from: 'UUID.randomUUID() + ', to: '' },
+  'one slave confirms for all': { check: 'offsets', from: 'Math::min', to: 'Math::max' },
+  "an application's offsets are dropped too": {
+    check: 'progress',
+    from: ' + MixAll.CID_RMQ_SYS_PREFIX',
+    to: '',
+  },
 };
 
 /** Runs one check against the built jar, and returns what it printed. A class with a bug hides that of the jar. */

@@ -13,6 +13,7 @@ import { everythingSigned } from '../rows/secured.ts';
 const SET = 'set-a';
 /** How many messages of each kind get SEND_OK between two faults. */
 const MESSAGES_PER_STEP = { mixture: 20, flood: 40_000 } as const;
+const COPIER_REPORT = /pollux: this slave .*/g;
 const countsSchema = z.record(z.string(), z.int());
 
 const FEATURES = {
@@ -87,6 +88,9 @@ async function mixedFaults(ground: RocketmqGround, findings: Findings, variant: 
     );
 
   await ground.whole();
+  await eventually("the old master copies its successor's consumer offsets", () =>
+    first.log().match(COPIER_REPORT)?.at(-1)?.includes(`copies consumer offsets from ${second.address}`),
+  );
   await second.kill();
   await sendsGoOn('after a kill');
   await agent.ask('mixture', 'stop');

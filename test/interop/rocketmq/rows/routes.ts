@@ -1,8 +1,6 @@
 /** What clients and tools ask a name server. Most rows have brokers with fixed roles. */
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
 import { connect, createServer, type Socket } from 'node:net';
-import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import { hostAndPort } from '../../../../src/main/config-schema.ts';
 import { REQUEST, type RequestCode } from '../../../../src/rocketmq/wire/codes.ts';
@@ -167,9 +165,7 @@ async function actingMaster(ground: RocketmqGround, findings: Findings): Promise
   findings.figure('consumed', COUNT);
   // Only the handler of request 905 writes this line.
   await eventually('the slave has got request 905', () =>
-    /min broker id changed, prev \d+, new 1/.test(
-      readFileSync(join(slave.home, 'logs/rocketmqlogs/broker.log'), 'utf8'),
-    ),
+    /min broker id changed, prev \d+, new 1/.test(slave.log()),
   );
   await master.start();
   await everyNodeSays(

@@ -1,6 +1,8 @@
 package pollux.rocketmq.replication;
 
 import java.nio.file.Path;
+import java.util.HashMap;
+import java.util.Map;
 import java.util.Objects;
 import java.util.stream.Collectors;
 import org.apache.rocketmq.common.message.MessageExt;
@@ -12,6 +14,7 @@ import org.apache.rocketmq.store.ha.autoswitch.EpochFileCache;
 /** Checks of the plug-in's classes that need no broker. The parameters are the name of a check and a scratch folder. */
 public final class Checks {
   private static final int SEEDS = 3_000;
+  private static final int OFFSET_SEEDS = 100;
 
   public static void main(String[] parameters) throws Exception {
     switch (parameters[0]) {
@@ -22,6 +25,10 @@ public final class Checks {
       case "epochs" -> epochs(Path.of(parameters[1]));
       case "sends" -> sends();
       case "gate" -> gate();
+      case "offsets" -> {
+        for (int seed = 1; seed <= OFFSET_SEEDS; seed++) new OffsetWalk(seed).run();
+      }
+      case "progress" -> progress();
       default -> throw new IllegalArgumentException(parameters[0]);
     }
     System.out.println("passed");
@@ -81,6 +88,17 @@ public final class Checks {
     gate.close();
     expect(true, MasterEpoch.monotonicMs() - beganMs >= 500);
     expect(PutMessageStatus.SERVICE_NOT_AVAILABLE, gate.executeBeforePutMessage(new MessageExt()).getPutMessageStatus());
+  }
+
+  private static void progress() {
+    String transactions = "RMQ_SYS_TRANS_HALF_TOPIC@CID_RMQ_SYS_TRANS";
+    String revivals = "rmq_sys_REVIVE_LOG_main@CID_RMQ_SYS_REVIVE_GROUP";
+    Map<String, Map<Integer, Long>> own = new HashMap<>();
+    for (String subscription : new String[] {transactions, revivals, "orders@billing"}) {
+      own.put(subscription, new HashMap<>(Map.of(0, 5L, 1, 5L)));
+    }
+    OffsetCopier.dropOwnProgress(own, Map.of(revivals, Map.of(1, 3L)));
+    expect(Map.of(transactions, Map.of(), revivals, Map.of(1, 5L), "orders@billing", Map.of(0, 5L, 1, 5L)), own);
   }
 
   private static void expect(Object expected, Object actual) {

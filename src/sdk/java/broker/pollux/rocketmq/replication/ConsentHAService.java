@@ -35,6 +35,8 @@ final class ConsentHAService extends AutoSwitchHAService {
   private EpochFileCache epochFile;
   /** Null while this broker is not the master. */
   private volatile MasterEpoch epoch;
+  /** Null while this broker is no slave. */
+  private volatile OffsetCopier offsetCopier;
   /** Writes need one of these brokers as a member, unless the set is empty. Null until a controller has answered. */
   private volatile Set<Long> requiredMembers;
 
@@ -69,6 +71,7 @@ final class ConsentHAService extends AutoSwitchHAService {
   @Override
   public void shutdown() {
     stepDown();
+    stopCopyingOffsets();
     super.shutdown();
   }
 
@@ -95,7 +98,20 @@ final class ConsentHAService extends AutoSwitchHAService {
 
   private void stopReplicating() {
     masterAddress.stopFollowing();
+    stopCopyingOffsets();
     if (getHAClient() != null) getHAClient().shutdown();
+  }
+
+  private void stopCopyingOffsets() {
+    if (offsetCopier != null) offsetCopier.stop();
+    offsetCopier = null;
+  }
+
+  private void follow(String address, int masterEpoch) {
+    masterAddress.follow(getHAClient(), masterEpoch);
+    stopCopyingOffsets();
+    offsetCopier = new OffsetCopier(broker, address, getLocalBrokerId());
+    offsetCopier.start();
   }
 
   private void begin(int masterEpoch) {
@@ -119,14 +135,14 @@ final class ConsentHAService extends AutoSwitchHAService {
     // The brokers of a set without any message may have no epoch in common. Only a slave without epochs can join then.
     if (defaultMessageStore.getMaxPhyOffset() <= 0) epochFile.initCacheFromEntries(Collections.emptyList());
     if (!super.changeToSlave(address, masterEpoch, slaveId)) return false;
-    masterAddress.follow(getHAClient(), masterEpoch);
+    follow(address, masterEpoch);
     return true;
   }
 
   @Override
   public boolean changeToSlaveWhenMasterNotChange(String address, int masterEpoch) {
     if (!super.changeToSlaveWhenMasterNotChange(address, masterEpoch)) return false;
-    masterAddress.follow(getHAClient(), masterEpoch);
+    follow(address, masterEpoch);
     return true;
   }
 

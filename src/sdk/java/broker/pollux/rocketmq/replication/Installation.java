@@ -25,12 +25,14 @@ public final class Installation implements BrokerAttachedPlugin {
   private final MessageStore store;
   private final WriteGate gate = new WriteGate();
   private final ConsentHAService replication;
+  private final OffsetFeed offsets;
   private ControllerLink link;
 
   private Installation(BrokerController broker, MessageStore store) {
     this.broker = broker;
     this.store = store;
     replication = new ConsentHAService(broker, gate);
+    offsets = new OffsetFeed(broker, replication);
   }
 
   /** The first step, while the broker builds its store. Returns that broker. */
@@ -70,8 +72,9 @@ public final class Installation implements BrokerAttachedPlugin {
 
   @Override
   public void start() {
-    ConfirmedAnswers.installIn(broker.getRemotingServer(), replication);
-    ConfirmedAnswers.installIn(broker.getFastRemotingServer(), replication);
+    ConfirmedAnswers.installIn(broker.getRemotingServer(), replication, offsets);
+    ConfirmedAnswers.installIn(broker.getFastRemotingServer(), replication, offsets);
+    offsets.start();
     link.start();
     LOG.info("pollux: the plug-in runs. As a master, this broker drops a slave only with the controller's consent.");
   }
@@ -79,6 +82,7 @@ public final class Installation implements BrokerAttachedPlugin {
   @Override
   public void shutdown() {
     if (link != null) link.shutdown();
+    offsets.shutdown();
   }
 
   @Override

@@ -7,7 +7,8 @@ import org.apache.rocketmq.store.config.MessageStoreConfig;
 
 /**
  * Marks requests that this broker sends. In a heartbeat, the mark tells the nodes that the plug-in guards the broker's
- * acknowledgements. In a slave's request to its master, the mark asks for {@link ConfirmedAnswers}.
+ * acknowledgements. In a slave's request to its master, the mark asks for {@link ConfirmedAnswers}, or for
+ * the {@link OffsetFeed}.
  */
 final class RequestMarks implements RPCHook {
   private static final String MARK = "polluxPlugIn";

@@ -1,0 +1,39 @@
+package pollux.rocketmq.replication;
+
+import io.netty.channel.ChannelHandlerContext;
+import java.util.concurrent.CompletableFuture;
+import org.apache.rocketmq.remoting.protocol.RemotingCommand;
+import org.apache.rocketmq.remoting.protocol.ResponseCode;
+import org.apache.rocketmq.store.PutMessageStatus;
+
+/** The answer to a request whose processor has already returned, so that no thread waits for the slaves. */
+final class HeldAnswer {
+  static final String NOT_MASTER = "This broker is not the master.";
+  static final String LOG_UNCONFIRMED = "The slaves have not confirmed the log.";
+
+  private final ChannelHandlerContext connection;
+  private final int requestId;
+
+  HeldAnswer(ChannelHandlerContext connection, RemotingCommand request) {
+    this.connection = connection;
+    requestId = request.getOpaque();
+  }
+
+  /** Sends {@code answer} once the slaves have confirmed, and otherwise refuses with {@code reason}. */
+  void sendAfter(CompletableFuture<PutMessageStatus> confirmation, RemotingCommand answer, String reason) {
+    confirmation.thenAccept(status -> {
+      if (status == PutMessageStatus.PUT_OK) send(answer);
+      else refuse(reason);
+    });
+  }
+
+  void refuse(String reason) {
+    send(RemotingCommand.createResponseCommand(ResponseCode.SYSTEM_ERROR, "pollux: " + reason));
+  }
+
+  private void send(RemotingCommand answer) {
+    answer.setOpaque(requestId);
+    answer.markResponseType();
+    connection.writeAndFlush(answer);
+  }
+}
