@@ -22,6 +22,10 @@ const BAD_CERTIFICATE = {
   obstacle: { cause: 'certificate', detail: 'expired' },
 };
 
+/** As on a real connection, a busy process first reads the answers that have arrived, and only then times out. */
+const timeoutAfterReads = (ground: ClientGround, timeoutMs: number, timeOut: () => void): (() => void) =>
+  ground.after(timeoutMs, () => ground.arrive(timeOut));
+
 type Waiting = {
   readonly replies: AnyReply[];
   readonly count: number;
@@ -98,7 +102,8 @@ export class ModelClient {
       },
     };
     this.#waiting.push(waiting);
-    const stopTimer = this.#ground.after(timeoutMs, () => {
+    const stopTimer = timeoutAfterReads(this.#ground, timeoutMs, () => {
+      if (settled) return;
       waiting.settle(failure('silent', `no answer within ${timeoutMs} ms`));
       this.close();
     });
@@ -217,7 +222,7 @@ function open(
           else settle(login.kind === 'disconnected' ? { ...login, kind: 'connectionRefused' } : login);
         });
     });
-    const stopTimer = ground.after(timeoutMs, () =>
+    const stopTimer = timeoutAfterReads(ground, timeoutMs, () =>
       settle(failure('silent', `no connection within ${timeoutMs} ms`)),
     );
   });
