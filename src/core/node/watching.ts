@@ -193,7 +193,9 @@ export function successorWithBrokerAccess(
       successor ??= context.nodesThatReach(ref, now).at(0) ?? null;
     }
   }
-  if (successor !== null) context.handedOverMs = now.monotonicMs;
+  if (successor === null) return null;
+  context.handedOverMs = now.monotonicMs;
+  context.log('warn', 'leadership.givenAway', { successor, why: 'this node reaches no broker' });
   return successor;
 }
 

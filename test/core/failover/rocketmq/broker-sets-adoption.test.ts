@@ -159,6 +159,7 @@ test('a leader that hears no broker gives its place to a node that does', () => 
   const { leader } = world;
   for (const broker of world.brokers) broker.unreachableFrom.add(leader);
   world.until(() => world.tier.leader() !== null && world.leader !== leader, 'another leader', 8_000);
+  assert.ok(world.logged.includes(`${leader} leadership.givenAway`));
   world.kill(1);
   world.until(() => world.set.masterEpoch === 2, 'elected', 6_000);
   assert.ok(NODES.includes(world.leader));

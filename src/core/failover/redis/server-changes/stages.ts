@@ -89,6 +89,11 @@ export function successorOutsideDrainedIdc(context: Context, now: Instant): Node
   const successor = voters.find(
     (voter) => open.includes(voter.site) && context.hears(voter.node, now) && hasAccess(voter.node),
   );
-  if (successor !== undefined) context.handedOverMs = now.monotonicMs;
-  return successor?.node ?? null;
+  if (successor === undefined) return null;
+  context.handedOverMs = now.monotonicMs;
+  context.log('info', 'leadership.givenAway', {
+    successor: successor.node,
+    why: "this node's IDC is drained",
+  });
+  return successor.node;
 }
