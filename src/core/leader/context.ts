@@ -354,6 +354,13 @@ export class Context {
     return `${this.options.idPrefix}-${this.takeId()}`;
   }
 
+  /** Records and logs that this leader hands over to `successor`, which it returns. */
+  handOver(successor: NodeName, level: LogLevel, why: string, now: Instant): NodeName {
+    this.handedOverMs = now.monotonicMs;
+    this.log(level, 'leadership.givenAway', { successor, why });
+    return successor;
+  }
+
   /** Whether a message from that node has arrived recently. */
   hears(node: NodeName, now: Instant, withinMs = PEER_SILENT_MS): boolean {
     const heardMs = this.peerHeardMs.get(node) ?? Number.NEGATIVE_INFINITY;

@@ -90,11 +90,9 @@ export function preferredSuccessor(situation: Situation, now: Instant): NodeName
   const able = view.nodes.filter((health) => health.node !== view.self && canLead(situation, health, now));
   const successor = (able.find(isInIdc) ?? (leavesAsSlow ? able[0] : undefined))?.node;
   if (successor === undefined) return null;
-  context.handedOverMs = now.monotonicMs;
   if (leavesAsSlow) backoff.handedOver(now);
   const why = leavesAsSlow
     ? "this node's writes to its disk are slow"
     : 'a node of an IDC can lead instead of the witness';
-  context.log(leavesAsSlow ? 'warn' : 'info', 'leadership.givenAway', { successor, why });
-  return successor;
+  return context.handOver(successor, leavesAsSlow ? 'warn' : 'info', why, now);
 }

@@ -57,10 +57,8 @@ export function successorOfUnfitLeader(
   const able = nodesThatControl(context, sinceMs, now).filter((node) => context.hears(node, now));
   const successor = able.find((node) => lockedOut || outvotedBy.includes(node));
   if (successor === undefined) return null;
-  context.handedOverMs = now.monotonicMs;
   const why = lockedOut
     ? 'no managed Redis server lets this node in'
     : "this node's Redis settings are not those of the others";
-  context.log('warn', 'leadership.givenAway', { successor, why });
-  return successor;
+  return context.handOver(successor, 'warn', why, now);
 }

@@ -194,9 +194,7 @@ export function successorWithBrokerAccess(
     }
   }
   if (successor === null) return null;
-  context.handedOverMs = now.monotonicMs;
-  context.log('warn', 'leadership.givenAway', { successor, why: 'this node reaches no broker' });
-  return successor;
+  return context.handOver(successor, 'warn', 'this node reaches no broker', now);
 }
 
 /**
@@ -223,10 +221,5 @@ export function successorAcrossCut(
       (context.observerReports.reachAny(node) || brokers.nodeThatHears(now) === node),
   )?.node;
   if (successor === undefined) return null;
-  context.handedOverMs = now.monotonicMs;
-  context.log('warn', 'leadership.givenAway', {
-    successor,
-    why: `this node does not hear ${unheard.join(', ')}`,
-  });
-  return successor;
+  return context.handOver(successor, 'warn', `this node does not hear ${unheard.join(', ')}`, now);
 }

@@ -90,10 +90,5 @@ export function successorOutsideDrainedIdc(context: Context, now: Instant): Node
     (voter) => open.includes(voter.site) && context.hears(voter.node, now) && hasAccess(voter.node),
   );
   if (successor === undefined) return null;
-  context.handedOverMs = now.monotonicMs;
-  context.log('info', 'leadership.givenAway', {
-    successor: successor.node,
-    why: "this node's IDC is drained",
-  });
-  return successor.node;
+  return context.handOver(successor.node, 'info', "this node's IDC is drained", now);
 }
