@@ -90,9 +90,8 @@ async function rewindSurvives(ground: RocketmqGround, findings: Findings): Promi
   const roles = await rolesOf(ground);
   await hideFromNodes(ground, roles.slave);
   await hasCommitted(roles.slave, 2 * MESSAGES);
-  const beganMs = Date.now();
-  await rewind(ground);
-  findings.figure('mqadmin has rewound after', Date.now() - beganMs, 'ms');
+  const printed = await rewind(ground);
+  findings.expect(printed.includes('#queueId'), `mqadmin lists no new offsets: ${printed}`);
   await failOver(ground, roles);
   const got = await consume(ground, 'third', 2 * MESSAGES);
   findings.expect(got === 2 * MESSAGES, `after the rewind the group got ${got} messages`);
@@ -107,7 +106,7 @@ async function unconfirmedRewindFails(ground: RocketmqGround, findings: Findings
   await pollux(ground, 'consumer-group', 'rewind', GROUP, '--to', 'earliest', '--topic', SET);
   await hasCommitted(slave, 0);
   const printed = await rewind(ground);
-  findings.expect(printed.includes('its slaves have not confirmed that'), `mqadmin printed: ${printed}`);
+  findings.expect(printed.includes('its slaves have not confirmed the reset'), `mqadmin printed: ${printed}`);
 }
 
 testRows([

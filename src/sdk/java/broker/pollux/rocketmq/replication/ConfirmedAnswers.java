@@ -31,7 +31,7 @@ final class ConfirmedAnswers implements NettyRequestProcessor {
   /** A field in the nodes' resets. The nodes give the offsets to each slave themselves, and name a slave that lacks them. */
   private static final String COMMITS_AT_SLAVES = "polluxCommitsAtSlaves";
   private static final String RESET_UNCONFIRMED =
-      "The master has reset the offsets, but its slaves have not confirmed that, so a failover can undo it. Repeat the reset.";
+      "The master has reset the offsets, but its slaves have not confirmed the reset. A failover can undo it, so repeat it.";
 
   private final NettyRequestProcessor next;
   private final ConsentHAService replication;

@@ -35,7 +35,7 @@ final class ConsentHAService extends AutoSwitchHAService {
   private EpochFileCache epochFile;
   /** Null while this broker is not the master. */
   private volatile MasterEpoch epoch;
-  /** Null while this broker is no slave. */
+  /** Null until this broker first becomes a slave. */
   private volatile OffsetCopier offsetCopier;
   /** Writes need one of these brokers as a member, unless the set is empty. Null until a controller has answered. */
   private volatile Set<Long> requiredMembers;
@@ -104,7 +104,6 @@ final class ConsentHAService extends AutoSwitchHAService {
 
   private void stopCopyingOffsets() {
     if (offsetCopier != null) offsetCopier.stop();
-    offsetCopier = null;
   }
 
   private void follow(String address, int masterEpoch) {

@@ -2,6 +2,7 @@ package pollux.rocketmq.replication;
 
 import java.util.Collections;
 import java.util.Map;
+import java.util.function.Consumer;
 import org.apache.rocketmq.broker.BrokerController;
 import org.apache.rocketmq.broker.offset.ConsumerOffsetManager;
 import org.apache.rocketmq.common.MixAll;
@@ -62,7 +63,7 @@ final class OffsetCopier {
       try {
         copyNextRound();
       } catch (Exception failure) {
-        report("cannot copy consumer offsets from " + master + ", and keeps trying: " + failure);
+        report(Installation.LOG::warn, "cannot copy consumer offsets from " + master + ", and keeps trying: " + failure);
         pause(FAILURE_PAUSE_MS);
       }
     }
@@ -77,7 +78,7 @@ final class OffsetCopier {
     if (answer.getCode() != ResponseCode.SUCCESS) throw new IllegalStateException(answer.getRemark());
     Map<String, String> fields = answer.getExtFields();
     if (fields == null || !fields.containsKey(CURSOR)) {
-      report("leaves the consumer offsets to RocketMQ's own copy, because " + master + " runs without the plug-in.");
+      report(Installation.LOG::info, "leaves the consumer offsets to RocketMQ's own copy, because " + master + " runs without the plug-in.");
       pause(STOCK_MASTER_PAUSE_MS);
       return;
     }
@@ -85,7 +86,7 @@ final class OffsetCopier {
     apply(RemotingSerializable.decode(answer.getBody(), ConsumerOffsetSerializeWrapper.class).getOffsetTable(), isWholeTable);
     cursor = fields.get(CURSOR);
     if (isWholeTable) wholeTableAtMs = MasterEpoch.monotonicMs();
-    report("copies consumer offsets from " + master + ".");
+    report(Installation.LOG::info, "copies consumer offsets from " + master + ".");
   }
 
   private synchronized void apply(Map<String, ? extends Map<Integer, Long>> copied, boolean isWholeTable) {
@@ -100,8 +101,8 @@ final class OffsetCopier {
 
   /**
    * A broker's own groups, such as the one that checks transactions, advance on messages that a replaced master has
-   * truncated. So their offsets go if the master lacks them. An application's offsets stay, because without any offset
-   * it would start at the end of its queues.
+   * truncated. So such an offset is removed if the master lacks it. An application's offsets stay, because a group without
+   * an offset would start at the end of its queues.
    */
   static void dropOwnProgress(Map<String, ? extends Map<Integer, Long>> own, Map<String, ? extends Map<Integer, Long>> ofMaster) {
     own.forEach((subscription, offsets) -> {
@@ -111,8 +112,8 @@ final class OffsetCopier {
     });
   }
 
-  private void report(String text) {
-    if (!isStopped && !text.equals(lastReport)) Installation.LOG.info("pollux: this slave {}", text);
+  private void report(Consumer<String> log, String text) {
+    if (!isStopped && !text.equals(lastReport)) log.accept("pollux: this slave " + text);
     lastReport = text;
   }
 
