@@ -31,11 +31,11 @@ export type AskedBroker = {
   /** When the broker last copied its master's consumer offsets, if it reports that. */
   readonly offsetsCopiedAtMs?: number | undefined;
   /**
-   * The broker's latest heartbeat, used if it gives no usable answer. `reigns`: the broker is registered as the master.
+   * The broker's latest heartbeat, used if it gives no usable answer. `actsAsMaster`: the broker is registered as the master.
    */
   readonly heard?: Pick<KnownHeartbeat, 'epoch' | 'maxOffset' | 'grows'> & {
     readonly ageMs: number;
-    readonly reigns: boolean;
+    readonly actsAsMaster: boolean;
   };
 };
 
@@ -46,7 +46,7 @@ export type ProbedBroker = {
   readonly epoch: number;
   readonly maxOffset: bigint;
   /** The broker considers itself the master. */
-  readonly reigns: boolean;
+  readonly actsAsMaster: boolean;
   readonly serves: boolean;
   readonly fault: BrokerFault | null;
   /** Present only if the broker gave no usable answer, and its heartbeat was used instead. */
@@ -93,9 +93,9 @@ function readAnswer(
       if (!isEpochOf(set, epoch) || maxOffset < 0n || maxOffset > MOST_BYTES)
         return 'its answer has an impossible epoch or offset';
       // A restarted broker that still waits for its role answers with the id from its configuration, which may be 0.
-      const reigns = serves && answer.brokerId === 0;
+      const actsAsMaster = serves && answer.brokerId === 0;
       const fault = answer.fault === undefined ? (heardFault ?? null) : answer.fault;
-      return { id, site, priority, epoch, maxOffset, reigns, serves, fault };
+      return { id, site, priority, epoch, maxOffset, actsAsMaster, serves, fault };
     }
     case 'answeredError':
       return `it answered with error ${answer.code} (${answer.remark})`;
@@ -122,14 +122,14 @@ function readBroker(set: ChosenSet, asked: AskedBroker): ProbedBroker | string {
   // A broker that has never had a role reports epoch -1.
   const epoch = Math.max(0, heard.epoch);
   if (!isEpochOf(set, epoch) || maxOffset < 0n || maxOffset > MOST_BYTES) return why;
-  const reigns = serves && heard.reigns;
+  const actsAsMaster = serves && heard.actsAsMaster;
   const fault = asked.heardFault ?? null;
-  return { id, site, priority, epoch, maxOffset, reigns, serves, fault, byHeartbeat: { why, ageMs, grows } };
+  return { id, site, priority, epoch, maxOffset, actsAsMaster, serves, fault, byHeartbeat: { why, ageMs, grows } };
 }
 
-function detailOf({ reigns, byHeartbeat }: ProbedBroker): string {
-  if (byHeartbeat === undefined) return reigns ? 'it is the master' : '';
-  const role = reigns ? 'it is registered as the master; ' : '';
+function detailOf({ actsAsMaster, byHeartbeat }: ProbedBroker): string {
+  if (byHeartbeat === undefined) return actsAsMaster ? 'it is the master' : '';
+  const role = actsAsMaster ? 'it is registered as the master; ' : '';
   const detail = `${role}by its heartbeat of ${Math.round(byHeartbeat.ageMs)} ms before, because ${byHeartbeat.why}`;
   return detail.slice(0, LIMITS.textCharacters);
 }
@@ -161,7 +161,7 @@ function byWhatTheyHold(
   const isHome = ({ site }: ProbedBroker): boolean => site !== null && site === home;
   return (one, other) => {
     if (one.epoch !== other.epoch) return other.epoch - one.epoch;
-    if (prefersMaster && one.reigns !== other.reigns) return one.reigns ? -1 : 1;
+    if (prefersMaster && one.actsAsMaster !== other.actsAsMaster) return one.actsAsMaster ? -1 : 1;
     if (one.maxOffset !== other.maxOffset) return one.maxOffset > other.maxOffset ? -1 : 1;
     if (stale.has(one.id) !== stale.has(other.id)) return stale.has(one.id) ? 1 : -1;
     if (one.priority !== other.priority) return one.priority - other.priority;

@@ -39,10 +39,10 @@ export function risksOf(sets: SetContext, election: Election): ElectionRisks {
   const unknown = { ...risks, predictedLossBytes: null, ...(isRecorded && { loss: 'unknown' as const }) };
   const shortfall = floorObjection(set, search.floor, chosen);
   // A slave of a running master may still copy what it lacks before it takes its role.
-  const mayCatchUp = [...choice.read.values()].some(({ id, reigns }) => reigns && id === set.master);
+  const mayCatchUp = [...choice.read.values()].some(({ id, actsAsMaster }) => actsAsMaster && id === set.master);
   if (shortfall !== null && !mayCatchUp && chosen.byHeartbeat?.grows !== true)
     return { ...unknown, knownLoss: `broker ${chosen.id} was elected although ${shortfall}` };
-  if (shortfall !== null || (chosen.fault !== null && !chosen.reigns)) return unknown;
+  if (shortfall !== null || (chosen.fault !== null && !chosen.actsAsMaster)) return unknown;
   return mayAllHaveRestarted(election) ? { ...risks, predictedLossBytes: null } : risks;
 }
 
@@ -148,7 +148,7 @@ function predictedLossBytes(
   if (isOutsider && !set.syncStateSet.some((id) => read.has(id))) return null;
   // A running master that cannot be notified takes writes until it polls for its role, so the loss has no bound.
   const untold = [...read.values()].find(
-    ({ id, reigns, byHeartbeat }) => byHeartbeat !== undefined && (reigns || id === set.master),
+    ({ id, actsAsMaster, byHeartbeat }) => byHeartbeat !== undefined && (actsAsMaster || id === set.master),
   );
   if (untold !== undefined && untold.id !== chosen.id) return null;
   if (master !== undefined) {

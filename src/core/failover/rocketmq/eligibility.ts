@@ -22,8 +22,8 @@ export const electsUncleanly = (sets: SetContext, set: BrokerSet, now: Instant):
     .some((member) => heardObjection(sets, set, member) === null);
 
 /** Whether the election would only give a running master a new epoch. A fault of its own does not depose that master. */
-const keepsRole = ({ reason }: Search, { reigns }: ProbedBroker): boolean =>
-  reigns && (reason === 'adoption' || reason === 'epochAhead');
+const keepsRole = ({ reason }: Search, { actsAsMaster }: ProbedBroker): boolean =>
+  actsAsMaster && (reason === 'adoption' || reason === 'epochAhead');
 
 export function eligibility(
   sets: SetContext,
@@ -91,12 +91,12 @@ export function objectionToChoice(
         return `${missing.map(({ id }) => `broker ${id}`).join(', ')} did not answer, and may hold more`;
       // Heartbeats are sent at different times, so a slave may seem to be ahead of its running master.
       const growing = [...read.values()].find(({ byHeartbeat }) => byHeartbeat?.grows === true);
-      if (!chosen.reigns && growing !== undefined && read.size > 1)
+      if (!chosen.actsAsMaster && growing !== undefined && read.size > 1)
         return `broker ${growing.id} takes messages, and cannot be asked whether it is the master`;
       const fuller = [...read.values()].find((one) => one.fault !== null && one.maxOffset > chosen.maxOffset);
-      if (!chosen.reigns && fuller !== undefined)
+      if (!chosen.actsAsMaster && fuller !== undefined)
         return `broker ${fuller.id} holds more than broker ${chosen.id}, but ${faultObjection(fuller.fault)}`;
-      const absent = chosen.reigns ? [] : idsNotSeen(set);
+      const absent = chosen.actsAsMaster ? [] : idsNotSeen(set);
       if (absent.length === 0) return null;
       return `${absent.map((id) => `broker ${id}`).join(', ')} has not contacted any node yet, and may hold more`;
     }

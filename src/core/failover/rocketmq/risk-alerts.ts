@@ -1,6 +1,5 @@
 /** The warnings about a broker set that may take writes, but whose next failure can cost messages or stop those writes. */
 
-import { type AlertFinding, isNamed } from '../../alerts/board.ts';
 import { aboutBrokerSet } from '../../alerts/subject.ts';
 import { isRightValue } from '../../broker-config/judge.ts';
 import { shellWord } from '../../primitives/command-line.ts';
@@ -11,6 +10,7 @@ import { type Broker, type BrokerSet, PLUG_IN_LEVEL } from '../../state/rocketmq
 import { brokersAtRisk, predictWrites } from '../../state/rocketmq/predictions.ts';
 import { setUpOf } from '../../state/rocketmq/set-up.ts';
 import { stateOfIdc } from '../../state/site-moves/drill-queries.ts';
+import { type AlertRule, applyAlertRules } from './alert-rules.ts';
 import type { SetContext } from './set-context.ts';
 
 /** How long a broker may be unheard, or a new master without a slave, before that is an alert. */
@@ -109,26 +109,17 @@ function minInSyncLowered({ context }: SetContext, set: BrokerSet): string | nul
   return null;
 }
 
-/** Each rule returns its alert's message, or null while all is well. */
-const RULES = [
+const RULES: readonly AlertRule[] = [
   { name: 'brokerDown', messageOf: brokerDown },
   { name: 'singleCopy', messageOf: singleCopy },
   { name: 'brokerDropsSlaves', messageOf: brokerDropsSlaves },
   { name: 'brokerCountsCopies', messageOf: brokerCountsCopies },
   { name: 'minInSyncLowered', messageOf: minInSyncLowered },
-] as const;
-const NAMES = RULES.map(({ name }) => name);
+];
 
 /** Raises and clears the alerts of this file. Called on the leader only. */
 export function setRiskAlerts(sets: SetContext, now: Instant): void {
-  const findings: AlertFinding[] = [];
-  for (const set of sets.context.state().brokerSets.values()) {
-    // A set of one broker has neither slaves nor failovers.
-    if (set.brokers.size < 2) continue;
-    for (const { name, messageOf } of RULES) {
-      const message = messageOf(sets, set, now);
-      if (message !== null) findings.push({ name, subject: aboutBrokerSet(set.key), message });
-    }
-  }
-  sets.context.alerts.setAll((alert) => isNamed(alert, ...NAMES), findings, now);
+  // A set of one broker has neither slaves nor failovers.
+  const replicated = [...sets.context.state().brokerSets.values()].filter(({ brokers }) => brokers.size > 1);
+  applyAlertRules(sets, RULES, replicated, now);
 }

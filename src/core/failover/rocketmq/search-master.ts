@@ -101,8 +101,8 @@ export function askedOf(
   // An error answer proves that the broker is alive. Its next heartbeat would only give a more exact offset.
   const refuses = answer?.kind === 'answeredError' && now.monotonicMs - search.sinceMs >= ONE_HEARTBEAT_MS;
   if (atMs < fromMs && !(refuses && isDue)) return { ...asked, serves, isAwaited: isDue };
-  const reigns = sets.context.state().registrations.get(broker.address)?.brokerId === 0;
-  return { ...asked, serves, heard: { epoch, maxOffset, grows, ageMs, reigns } };
+  const actsAsMaster = sets.context.state().registrations.get(broker.address)?.brokerId === 0;
+  return { ...asked, serves, heard: { epoch, maxOffset, grows, ageMs, actsAsMaster } };
 }
 
 /**

@@ -1,6 +1,6 @@
 /** The alerts about the content of the brokers' stores. Most follow from what their plug-ins report in heartbeats. */
 
-import { type AlertFinding, isCritical, isNamed } from '../../alerts/board.ts';
+import { isCritical } from '../../alerts/board.ts';
 import { aboutBrokerSet } from '../../alerts/subject.ts';
 import { faultText } from '../../primitives/broker-fault.ts';
 import { commandLine } from '../../primitives/command-line.ts';
@@ -10,6 +10,7 @@ import { LIMITS } from '../../primitives/limits.ts';
 import { lossStepOf, MESSAGES_LOST, MESSAGES_UNREADABLE } from '../../primitives/stored-details.ts';
 import { masterBrokerOf } from '../../state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
+import { type AlertRule, applyAlertRules } from './alert-rules.ts';
 import { heardFaultOf } from './objections.ts';
 import { addLine, recordOf } from './records.ts';
 import type { SetContext } from './set-context.ts';
@@ -173,26 +174,18 @@ function plugInOutdated(sets: SetContext, set: BrokerSet): string | null {
   );
 }
 
-/** Each rule returns its alert's message, or null while all is well. */
-const RULES = [
+const RULES: readonly AlertRule[] = [
   { name: 'messagesUnreadable', messageOf: messagesUnreadable },
   { name: 'electionLostMessages', messageOf: electionLostMessages },
   { name: 'brokerDiverged', messageOf: brokerDiverged },
   { name: 'brokerUnfit', messageOf: brokerUnfit },
   { name: 'offsetsNotCopied', messageOf: offsetsNotCopied },
   { name: 'plugInOutdated', messageOf: plugInOutdated },
-] as const;
-const NAMES = RULES.map(({ name }) => name);
+];
 
 /** Raises and clears the alerts of this file. Called on the leader only. */
 export function setStoreAlerts(sets: SetContext, now: Instant): void {
-  const findings: AlertFinding[] = [];
-  for (const set of sets.context.state().brokerSets.values()) {
-    noteUnreadable(sets, set, now);
-    for (const { name, messageOf } of RULES) {
-      const message = messageOf(sets, set, now);
-      if (message !== null) findings.push({ name, subject: aboutBrokerSet(set.key), message });
-    }
-  }
-  sets.context.alerts.setAll((alert) => isNamed(alert, ...NAMES), findings, now);
+  const all = [...sets.context.state().brokerSets.values()];
+  for (const set of all) noteUnreadable(sets, set, now);
+  applyAlertRules(sets, RULES, all, now);
 }

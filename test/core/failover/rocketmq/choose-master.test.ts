@@ -26,13 +26,13 @@ describe('choose master', () => {
     id: number,
     epoch: number,
     maxOffset: bigint,
-    more: { priority?: number; reigns?: boolean; serves?: boolean } = {},
+    more: { priority?: number; actsAsMaster?: boolean; serves?: boolean } = {},
   ): AskedBroker => ({
     id,
     site: null,
     priority: more.priority ?? 100,
     serves: more.serves ?? true,
-    answer: answered(epoch, maxOffset, { brokerId: more.reigns === true ? 0 : id }),
+    answer: answered(epoch, maxOffset, { brokerId: more.actsAsMaster === true ? 0 : id }),
   });
   const SET = { name: NAME, masterEpoch: 1, master: 9, brokers: new Map([[9, { site: IDC_B }]]) };
   const chosen = (brokers: readonly AskedBroker[], prefersMaster = false): number | null =>
@@ -58,14 +58,14 @@ describe('choose master', () => {
   });
 
   test('a running master goes first only where that is asked for, and only in the highest epoch', () => {
-    const brokers = [asked(1, 3, 5n, { reigns: true }), asked(2, 3, 6n)];
+    const brokers = [asked(1, 3, 5n, { actsAsMaster: true }), asked(2, 3, 6n)];
     assert.equal(chosen(brokers), 2);
     assert.equal(chosen(brokers, true), 1);
-    assert.equal(chosen([asked(1, 3, 5n, { reigns: true }), asked(2, 4, 1n)], true), 2);
+    assert.equal(chosen([asked(1, 3, 5n, { actsAsMaster: true }), asked(2, 4, 1n)], true), 2);
   });
 
   test('one that waits for its role does not epoch, whatever id it answers with', () => {
-    const waits = asked(1, 3, 5n, { reigns: true, serves: false });
+    const waits = asked(1, 3, 5n, { actsAsMaster: true, serves: false });
     assert.equal(chosen([waits, asked(2, 3, 6n)], true), 2);
   });
 
