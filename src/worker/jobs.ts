@@ -46,6 +46,7 @@ function reconcile(ports: JobPorts, set: GroupName): Promise<JobOutcome> {
     reconcileSet(master, task, {
       connect,
       before: results().lastFinding({ kind: 'reconcile', set })?.value ?? null,
+      currentTask: () => node.setTask(set, true),
       propose: (command) => node.propose(command),
       wallMs: brokers.clock.now().wallMs,
       sdk: {

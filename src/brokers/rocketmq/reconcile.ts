@@ -7,6 +7,7 @@
  * ask for this job instead of writing. Only a move or a change of queues sets its own topic, while it runs.
  */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import type { Command } from '../../core/state/command.ts';
@@ -29,9 +30,14 @@ export type ReconcilePorts = {
   readonly propose: (command: Command) => Promise<Result<unknown>>;
   /** The previous result, from any node and for any master of the set. */
   readonly before: Reconciled | null;
+  /** Reads the task again, from the node's newest state. */
+  readonly currentTask: () => Promise<Result<SetTask>>;
   readonly wallMs: number;
   readonly sdk: SdkPorts;
 };
+
+/** `mqadmin deleteTopic` deletes a topic at the masters first, and normally from the routes within this time. */
+const DELETION_MS = 1_000;
 
 type Topics = ReadonlyMap<string, ListedTopicConfig>;
 
@@ -92,7 +98,10 @@ class Reconciler {
     if (!held.ok) return held;
     const removed = new Set(removedTopics);
     const missing = [...topics.keys()].filter((topic) => !held.value.has(topic) && !removed.has(topic));
-    const restoredTopics = lostByElection(this.#task, missing, this.#ports.before);
+    const suspected = lostByElection(this.#task, missing, this.#ports.before);
+    const lost = await this.#stillLost(suspected);
+    if (!lost.ok) return lost;
+    const restoredTopics = lost.value;
     const earlier = new Map(this.#ports.before?.traits.map((one) => [one.topic, one]));
     await this.#restore(restoredTopics, earlier);
     const settings = await this.#readSettings();
@@ -121,10 +130,28 @@ class Reconciler {
       traits,
       sdk,
       closedTopics: closedTopics.value,
-      deletedTopics: missing.filter((topic) => !restoredTopics.includes(topic)),
+      deletedTopics: missing.filter((topic) => !suspected.includes(topic)),
       problems: this.#refusals.slice(0, GOVERNANCE_LIMITS.problemsNamed).map(({ message }) => message),
       refusals: this.#refusals,
     });
+  }
+
+  /**
+   * Looks a second time at topics that seem lost. A topic that `mqadmin` is deleting is also in the routes and missing on
+   * the master, and restoring it would undo the deletion.
+   */
+  async #stillLost(topics: readonly string[]): Promise<Result<string[]>> {
+    if (topics.length === 0) return accepted([]);
+    await sleep(DELETION_MS);
+    // The routes are read last, so that a topic which is deleted between the two reads does not count as lost.
+    const held = await readTopics(this.#master);
+    if (!held.ok) return held;
+    const task = await this.#ports.currentTask();
+    if (!task.ok) return task;
+    const removed = new Set(task.value.removedTopics);
+    return accepted(
+      topics.filter((topic) => !held.value.has(topic) && task.value.topics.has(topic) && !removed.has(topic)),
+    );
   }
 
   async #readBack(held: Topics, sdk: SdkReconciled): Promise<Result<Reconciled['closedTopics']>> {

@@ -85,6 +85,18 @@ test('a new master gets the topics that it had not copied, but none that an oper
   assert.match(node.store.brokerSetHistory.at(-1)?.steps.at(-1)?.detail ?? '', /from the routes: late$/);
 });
 
+test('a topic that mqadmin deletes just after an election stays deleted', async (t) => {
+  const { master, slave, commit, register, reconcile, failOver } = await reconciling(t);
+  master.topics.set('late', PLAIN).set('deleted', PLAIN);
+  register(master);
+  failOver();
+  const reconciled = reconcile();
+  await eventually('the new master is asked for its topics', () => slave.count(ADMIN_REQUEST.getAllTopics) > 0);
+  commit({ type: 'naming.deleteTopic', topic: 'deleted', cluster: null });
+  await reconciled;
+  assert.deepEqual([...slave.topics.keys()], ['orders', 'late']);
+});
+
 test('a worker that knows no earlier result restores topics after a recent election', async (t) => {
   const { master, slave, register, reconcile, failOver } = await reconciling(t);
   master.topics.set('late', PLAIN);

@@ -2,7 +2,6 @@
 import type { SeededRandom } from '../../../../src/core/primitives/seeded-random.ts';
 import { eventually } from '../../../support/eventually.ts';
 import { IDCS } from '../../../support/ground.ts';
-import { countRepeat } from '../../../support/repeats.ts';
 import type { Broker } from '../../rocketmq/broker.ts';
 import { CLUSTER } from '../../rocketmq/ground.ts';
 import { type Action, attempt, ACTIONS as SOAK_ACTIONS } from '../actions.ts';
@@ -41,16 +40,12 @@ async function fillScratchQueues({ clients, ledger }: OneSetScene): Promise<void
 /** The operator waits for the slaves, because a failover may undo a change of topics that they have not copied. */
 async function deleteScratch(scene: OneSetScene): Promise<void> {
   const { clients, ledger, recorder } = scene;
-  const deleteTopic = () => insistOnMqadmin(scene, 'deleteTopic', '-c', CLUSTER, '-t', SCRATCH_TOPIC);
   const hasTopic = async ({ address }: Broker) => SCRATCH_TOPIC in (await clients.topicsAt(address));
-  await deleteTopic();
+  await insistOnMqadmin(scene, 'deleteTopic', '-c', CLUSTER, '-t', SCRATCH_TOPIC);
   ledger.deletions.push({ topic: SCRATCH_TOPIC, atMs: recorder.now() });
   await eventually(`every broker drops ${SCRATCH_TOPIC}`, async () => {
-    if (!(await hasTopic(masterBroker(scene))))
-      return !(await Promise.all(slaveBrokers(scene).map(hasTopic))).includes(true);
-    countRepeat('the tier took a topic that was being deleted for one that a new master had not copied');
-    await deleteTopic();
-    return false;
+    const brokers = [masterBroker(scene), ...slaveBrokers(scene)];
+    return !(await Promise.all(brokers.map(hasTopic))).includes(true);
   });
 }
 
