@@ -26,6 +26,8 @@ export const FLOW_LIMITS = {
   commitWindow: { commits: 10, overdueRatio: 2, assumedGapMs: 150_000, longestGapMs: 900_000 },
   /** The alert about lost messages stays for this time after the last sample that showed the loss. */
   lossMs: 600_000,
+  /** A group without an offset that has had a backlog for less than this may still be choosing its first position. */
+  startingGroupMs: 60_000,
   /** A stall that began up to this long before the alert `idcLost` can be a consequence of that loss. */
   beforeIdcLostMs: 30_000,
   /**

@@ -113,7 +113,7 @@ function nextLoss(
   before: PositionTrack | undefined,
   { offset, fault }: QueuePosition,
   done: number,
-  { atMs, isRecreated }: Step,
+  { atMs, intervalMs, isRecreated }: Step,
 ): MessageLoss | undefined {
   if (offset === undefined) return undefined;
   if (fault?.kind === 'beyondEnd')
@@ -128,7 +128,9 @@ function nextLoss(
   // A group without a committed offset is positioned at the queue's oldest message. If that position has advanced, the
   // broker has removed messages that the group never read.
   const removed = offset === null && before.offset === null ? done - before.done : 0;
-  if (removed > 0)
+  // An outage can come between a new group's start and its first commit, and the next master may keep fewer old messages.
+  const mayBeStarting = intervalMs === 0 && before.stalledMs < FLOW_LIMITS.startingGroupMs;
+  if (removed > 0 && !mayBeStarting)
     return { name: 'messagesDropped', offset, messages: removed + (loss?.messages ?? 0), atMs };
   if (loss?.name !== 'offsetBeyondEnd') return loss;
   // New messages eventually move the queue's end past the group's offset, but the consumers have still skipped them. So

@@ -10,7 +10,7 @@ import { findingSchema, sampleJobOf } from '../../../../src/core/topics/samples.
 const PLACE = { cluster: 'main', group: 'events', idc: null, master: 'main/events' } as const;
 
 /** Returns a function that feeds one sample of a queue to a tracker, and returns the names of the resulting alerts. */
-function watched() {
+function watched(masterOf: () => string = () => PLACE.master) {
   const tracker = new FlowTracker();
   let atMs = 0;
   return (oldest: number, offset: number | null, written: number, afterMs = 5_000): string[] => {
@@ -31,17 +31,18 @@ function watched() {
       queues: [{ queue: 0, oldest, written, positions: [position] }],
       consumerGroups: [{ name: 'billing', deadLetters: 0 }],
     };
-    const sample = findingSchema.parse({ kind: 'queues', ...PLACE, topics: [topic] });
+    const place = { ...PLACE, master: masterOf() };
+    const sample = findingSchema.parse({ kind: 'queues', ...place, topics: [topic] });
     assert.ok(sample.kind === 'queues');
     atMs += afterMs;
-    const holder = { kind: 'kafka', ...PLACE } as const;
+    const holder = { kind: 'kafka', ...place } as const;
     const taken = {
       holder: { ...holder, job: sampleJobOf(holder), nodes: [] },
       sample: { value: sample, ageMs: 0 },
     };
     const knownOf = () => ({ sessions: null, declarations: [] });
     tracker.add(readerOfSamples([taken], { nowMs: atMs, knownOf, isWanted: () => true })(taken));
-    tracker.join([{ ...PLACE, problem: null }], ownershipOf([]), atMs);
+    tracker.join([{ ...place, problem: null }], ownershipOf([]), atMs);
     return tracker.lossAlerts().map(({ name }) => name);
   };
 }
@@ -67,4 +68,16 @@ test("the alert about removed messages outlasts a consumer's own reset, and then
   assert.deepEqual(sample(10, 4, 20), ['messagesDropped']);
   assert.deepEqual(sample(10, 20, 20), ['messagesDropped']);
   assert.deepEqual(sample(10, 20, 20, FLOW_LIMITS.lossMs), []);
+});
+
+test('a new master with fewer old messages is a loss for a group that has waited, but not for one that starts', () => {
+  const alertsAfterWaiting = (samples: number): string[] => {
+    let master = 'first';
+    const sample = watched(() => master);
+    for (let taken = 0; taken < samples; taken += 1) sample(10, null, 300);
+    master = 'second';
+    return sample(200, null, 300);
+  };
+  assert.deepEqual(alertsAfterWaiting(2), []);
+  assert.deepEqual(alertsAfterWaiting(20), ['messagesDropped']);
 });
