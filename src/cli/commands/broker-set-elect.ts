@@ -25,7 +25,7 @@ async function showPlan(
   ]);
   const shown = `${head}\n${section(paint, 'GOOD TO KNOW', lineList(plan.warnings.map((warning) => `- ${warning}`)))}`;
   if (plan.isInSync || unsafe) return done(plan, shown);
-  const text = `pollux: broker ${to} is not in sync; --unsafe accepts the loss of the messages that it lacks`;
+  const text = `pollux: broker ${to} is not in sync, or has a fault; --unsafe accepts the loss of the messages that it lacks`;
   return { exit: EXIT.refused, json: plan, shown, text };
 }
 

@@ -45,7 +45,8 @@ function lossBasis(record: BrokerSetRecordAnswer): [string, string][] {
   if (tailBytes !== undefined)
     return [['old master', `returned with ${tailBytes} bytes that its successor lacks, acknowledged or not`]];
   if (unsafe) return [];
-  if (reason === 'masterBack' && loss === undefined && predictedLossBytes === null)
+  const replacesLostMaster = to !== null && ['masterLost', 'masterBack', 'operator'].includes(reason);
+  if (replacesLostMaster && loss === undefined && predictedLossBytes === null)
     return [
       [
         'not proven',

@@ -354,9 +354,8 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['brokerSet'],
     meaning:
-      'A broker cannot be elected, because its plug-in reports a full disk or another fault of its store',
-    remedy:
-      'Repair the fault that the alert quotes. Until then, the set has one broker less to fail over to.',
+      'A running broker cannot be elected, because it reports a full disk or another fault of its store, or has not caught up with its master for a minute',
+    remedy: 'Repair the cause that the alert names. Until then, the set has one broker less to fail over to.',
     page: 'guides/rocketmq-failover.md#brokers-that-are-not-elected',
   },
   messagesUnreadable: {

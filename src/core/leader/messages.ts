@@ -118,6 +118,8 @@ const heartbeatSeenSchema = brokerPeriodsSchema.extend({
   serves: z.boolean(),
   /** The offset is higher than in the previous heartbeat. */
   grows: z.boolean(),
+  /** For how long the heartbeat's connection has carried heartbeats. Nodes before version 0.6.0 leave it out. */
+  connectedMs: millisecondsSchema.optional(),
   /** Nodes before version 0.6.0 leave it out. */
   plugIn: plugInReportSchema.optional(),
   ageMs: millisecondsSchema,

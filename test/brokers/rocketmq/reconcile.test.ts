@@ -91,7 +91,10 @@ test('a topic that mqadmin deletes just after an election stays deleted', async 
   register(master);
   failOver();
   const reconciled = reconcile();
-  await eventually('the new master is asked for its topics', () => slave.count(ADMIN_REQUEST.getAllTopics) > 0);
+  await eventually(
+    'the new master is asked for its topics',
+    () => slave.count(ADMIN_REQUEST.getAllTopics) > 0,
+  );
   commit({ type: 'naming.deleteTopic', topic: 'deleted', cluster: null });
   await reconciled;
   assert.deepEqual([...slave.topics.keys()], ['orders', 'late']);

@@ -29,7 +29,9 @@ export function applyAlertRules(
   for (const set of judged) {
     for (const { name, messageOf } of rules) {
       const message = messageOf(sets, set, now);
-      if (message !== null) findings.push({ name, subject: aboutBrokerSet(set.key), message });
+      // The compiler cannot match a union of this many names against the catalogue; `SetAlertName` has done that.
+      if (message !== null)
+        findings.push({ name, subject: aboutBrokerSet(set.key), message } as AlertFinding);
     }
   }
   const names = rules.map(({ name }) => name);

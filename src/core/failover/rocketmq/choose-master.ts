@@ -124,7 +124,17 @@ function readBroker(set: ChosenSet, asked: AskedBroker): ProbedBroker | string {
   if (!isEpochOf(set, epoch) || maxOffset < 0n || maxOffset > MOST_BYTES) return why;
   const actsAsMaster = serves && heard.actsAsMaster;
   const fault = asked.heardFault ?? null;
-  return { id, site, priority, epoch, maxOffset, actsAsMaster, serves, fault, byHeartbeat: { why, ageMs, grows } };
+  return {
+    id,
+    site,
+    priority,
+    epoch,
+    maxOffset,
+    actsAsMaster,
+    serves,
+    fault,
+    byHeartbeat: { why, ageMs, grows },
+  };
 }
 
 function detailOf({ actsAsMaster, byHeartbeat }: ProbedBroker): string {

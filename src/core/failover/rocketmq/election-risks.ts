@@ -12,7 +12,7 @@ import {
 import { type ElectionFork, lower } from '../../state/rocketmq/forks.ts';
 import { waitsForConsent } from '../../state/rocketmq/predictions.ts';
 import type { ElectionChoice, ProbedBroker } from './choose-master.ts';
-import { floorObjection } from './objections.ts';
+import { floorObjection, hasCurrentPlugIn } from './objections.ts';
 import { forkAfterRestore } from './restored-sets.ts';
 import type { Search, SetContext, SetRun } from './set-context.ts';
 
@@ -32,6 +32,9 @@ type ElectionRisks = {
   readonly knownLoss?: string;
 };
 
+const hasRunningMaster = (set: BrokerSet, { read }: ElectionChoice): boolean =>
+  set.master !== null && read.get(set.master)?.actsAsMaster === true;
+
 export function risksOf(sets: SetContext, election: Election): ElectionRisks {
   const { set, search, choice, chosen } = election;
   const risks = risksByMembership(sets, election);
@@ -39,22 +42,33 @@ export function risksOf(sets: SetContext, election: Election): ElectionRisks {
   const unknown = { ...risks, predictedLossBytes: null, ...(isRecorded && { loss: 'unknown' as const }) };
   const shortfall = floorObjection(set, search.floor, chosen);
   // A slave of a running master may still copy what it lacks before it takes its role.
-  const mayCatchUp = [...choice.read.values()].some(({ id, actsAsMaster }) => actsAsMaster && id === set.master);
+  const mayCatchUp = hasRunningMaster(set, choice);
   if (shortfall !== null && !mayCatchUp && chosen.byHeartbeat?.grows !== true)
     return { ...unknown, knownLoss: `broker ${chosen.id} was elected although ${shortfall}` };
   if (shortfall !== null || (chosen.fault !== null && !chosen.actsAsMaster)) return unknown;
-  return mayAllHaveRestarted(election) ? { ...risks, predictedLossBytes: null } : risks;
+  if (!mayLackLastMessages(sets, election)) return risks;
+  const { loss, ...withoutVerdict } = risks;
+  return { ...(loss === 'none' ? withoutVerdict : risks), predictedLossBytes: null };
 }
 
 /**
- * Whether every member that the election has read may have restarted. Each may then have lost the messages that were
- * confirmed after the master's last heartbeat, so reaching the floor proves no figure for the loss.
+ * Whether the chosen broker may lack what was confirmed after the master's last heartbeat, which the floor does not cover.
+ * A member that has restarted since then may have lost the unflushed end of its log. So only a member that has run all
+ * that time shows where the acknowledged messages end.
  */
-function mayAllHaveRestarted({ set, search, choice }: Election): boolean {
-  if (search.reason !== 'masterBack') return false;
-  return (
-    set.master === null || !set.syncStateSet.some((id) => id !== set.master && choice.read.get(id)?.serves)
-  );
+function mayLackLastMessages(sets: SetContext, { set, search, choice, chosen }: Election): boolean {
+  const isMasterGone =
+    search.reason === 'masterLost' ||
+    search.reason === 'masterBack' ||
+    (search.reason === 'operator' && !hasRunningMaster(set, choice));
+  if (!isMasterGone || sets.context.state().featureLevel < FLOOR_LEVEL) return false;
+  const lastConfirmedMs = sets.floors.heardAtMs(set);
+  return !set.syncStateSet.some((id) => {
+    const member = set.brokers.get(id);
+    const read = choice.read.get(id);
+    if (member === undefined || id === set.master || !read?.serves) return false;
+    return read.maxOffset <= chosen.maxOffset && sets.runsSinceMs(sets.refOf(set, member)) <= lastConfirmedMs;
+  });
 }
 
 /** The floor with which the new epoch begins. It is lowered to the elected broker's log, because a loss is final now. */
@@ -66,7 +80,8 @@ export function inheritedFloorOf(
   if (sets.context.state().featureLevel < FLOOR_LEVEL) return {};
   const before = sets.floors.of(set);
   const offset = lower(before?.offset ?? 0n, chosen.maxOffset);
-  // After a loss, the elected broker's epoch file may name an epoch without messages, which its slaves do not record.
+  // A broker that has lost its log may still have its epoch file. Slaves do not copy an epoch without messages, so no
+  // epoch can be demanded of them after such an election.
   const logEpoch =
     floorObjection(set, before, chosen) === null ? Math.min(before?.logEpoch ?? 0, chosen.epoch) : 0;
   return { floor: { masterEpoch, offset, logEpoch, isInherited: true } };
@@ -109,7 +124,10 @@ function lossOf(
   const state = sets.context.state();
   // After `masterBack` the elected broker may have restarted too, and lost unflushed messages.
   const holdsAll = set.syncStateSet.includes(chosen.id) && search.reason !== 'masterBack';
-  if (former.hasPlugIn) return holdsAll ? 'none' : null;
+  // A slave without the current plug-in was never compared, so its equal offset proves nothing about its consume queues.
+  const elected = set.brokers.get(chosen.id);
+  const isCompared = elected !== undefined && hasCurrentPlugIn(sets, set, elected);
+  if (former.hasPlugIn) return holdsAll && isCompared ? 'none' : null;
   if (search.reason === 'masterLost' && run.death?.kind === 'processEnded') return null;
   const isRunning = search.reason !== 'masterLost' && search.reason !== 'masterBack';
   if (isRunning && !stepsDownSafely(state, former)) return 'unknown';

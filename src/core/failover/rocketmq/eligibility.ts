@@ -37,7 +37,7 @@ export function eligibility(
   // Check against the current state: the master may have shrunk its sync state set since the search began.
   const takesAnybody = isForced || search.isLastResort || (unsafe && electsUncleanly(sets, set, now));
   const members = set.unproven || takesAnybody ? candidates : set.syncStateSet;
-  // An adoption waits for all brokers, so none that could reach the floor is absent.
+  // The floor makes an election wait for a fuller broker. An adoption needs none, because it waits for all brokers anyway.
   const floor = takesAnybody || reason === 'adoption' ? null : search.floor;
   const isPaused = stopOfBrokerSet(sets.context.state(), set) !== null;
   return (broker) => {

@@ -59,9 +59,13 @@ export type BrokerEvidence = {
   readonly ref: BrokerRef;
   /** Newest sign of life of any kind. */
   readonly heardAtMs: number;
-  /** The newest heartbeat. `grows`: its offset is higher than in the previous one. */
+  /**
+   * The newest heartbeat. `grows`: its offset is higher than in the previous one. `firstAtMs`: the first heartbeat on the
+   * same connection.
+   */
   readonly heartbeat:
-    | (BrokerHeartbeat & Rhythm & { readonly channel: number; readonly grows: boolean })
+    | (BrokerHeartbeat &
+        Rhythm & { readonly channel: number; readonly grows: boolean; readonly firstAtMs: number })
     | null;
   /** The timing of the broker's polls for its role, on the connection that carried its newest heartbeat. */
   readonly polls: Rhythm | null;
@@ -116,7 +120,13 @@ export class BrokerEvidenceStore {
     // A new connection may come from a new process with other settings, so measure the intervals again.
     const last = known.heartbeat?.channel === channel ? known.heartbeat : null;
     const grows = last !== null && maxOffset > last.maxOffset;
-    const heartbeat = { ...said, ...withBeat(last, atMs), channel, grows };
+    const heartbeat = {
+      ...said,
+      ...withBeat(last, atMs),
+      channel,
+      grows,
+      firstAtMs: last?.firstAtMs ?? atMs,
+    };
     return this.#put({ ...known, channel, heartbeat, polls: last === null ? null : known.polls });
   }
 
@@ -171,6 +181,7 @@ export function knownHeartbeat({ heartbeat, polls }: BrokerEvidence): KnownHeart
     priority,
     serves,
     grows,
+    connectedMs: atMs - heartbeat.firstAtMs,
     plugIn,
     atMs,
     heartbeatMs,

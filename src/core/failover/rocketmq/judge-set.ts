@@ -63,7 +63,7 @@ export function judgeSet(parts: JudgeParts, set: BrokerSet, now: Instant): void 
 function updateAlerts(sets: SetContext, set: BrokerSet, now: Instant): void {
   if (set.degraded) {
     const members = set.syncStateSet.join(', ');
-    const message = `Broker set ${set.name} has no member of its sync state set (${members}) outside its master's IDC. If that IDC is lost, the messages written in the meantime are lost too. Start the brokers that are down, and they will rejoin by themselves. To find them, run 'pollux status'.`;
+    const message = `Broker set ${set.name} has no member of its sync state set (${members}) outside its master's IDC. If that IDC is lost, the messages written in the meantime are lost too. Start any broker that is down, and it will rejoin by itself. 'pollux status' shows which broker is down or cannot catch up.`;
     sets.context.alerts.raise('degraded', aboutBrokerSet(set.key), message, now);
   } else sets.context.alerts.clear('degraded', aboutBrokerSet(set.key));
   if (set.master === null) return;
@@ -257,7 +257,7 @@ function awaitedText(sets: SetContext, set: BrokerSet): string {
   if (awaited.length > 0)
     return `The set gets a master as soon as one of ${awaited.join(', ')} is back with everything that was acknowledged. Start one of these brokers. ${refusals}`;
   if (brokers.some((broker) => heardFloorObjection(sets, set, broker) === null))
-    return `${refusals}A broker cannot repair its store without a master, so start any other broker of the set, and compare them with ${commandLine('broker-set show', [set.name])}. `;
+    return `${refusals}A broker cannot repair its store without a master, so an operator has to choose one. Start every broker that is down, and find the fullest log with ${commandLine('broker-set show', [set.name])}. `;
   return `${refusals}Start all of ${brokersText([...set.brokers.keys()])}. Once they all answer, the one that holds the most is elected, unless it reports a fault. `;
 }
 

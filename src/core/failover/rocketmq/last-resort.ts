@@ -36,15 +36,16 @@ function writtenEpochOf(
   return answer.epochs?.findLast(({ startOffset }) => startOffset < maxOffset)?.epoch ?? 0;
 }
 
-/** Chooses among the fullest logs. If none of their brokers is eligible, only an operator may give up what they hold. */
+/** Chooses an eligible broker whose log is as full as that of every rival. */
 export function chooseFullest(
   set: BrokerSet,
   asked: readonly AskedBroker[],
   eligible: (broker: ProbedBroker) => boolean,
+  isRival: (broker: ProbedBroker) => boolean,
 ): ElectionChoice {
-  const read = [...chooseMaster(set, asked, eligible, false).read.values()];
-  const newestEpoch = Math.max(...read.map((broker) => writtenEpochOf(broker, asked)));
-  const newest = read.filter((broker) => writtenEpochOf(broker, asked) === newestEpoch);
+  const rivals = [...chooseMaster(set, asked, eligible, false).read.values()].filter(isRival);
+  const newestEpoch = Math.max(...rivals.map((broker) => writtenEpochOf(broker, asked)));
+  const newest = rivals.filter((broker) => writtenEpochOf(broker, asked) === newestEpoch);
   const isFullest = ({ id, maxOffset }: ProbedBroker): boolean =>
     newest.some((one) => one.id === id) && newest.every((one) => one.maxOffset <= maxOffset);
   return chooseMaster(set, asked, (broker) => eligible(broker) && isFullest(broker), false);

@@ -4,6 +4,7 @@
  */
 
 import { type BrokerFault, faultText } from '../../primitives/broker-fault.ts';
+import { masterBrokerOf } from '../../state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerSet, Floor } from '../../state/rocketmq/broker-set-state.ts';
 import { HEARTBEAT_SLACK_MS } from './periods.ts';
 import type { SetContext } from './set-context.ts';
@@ -47,7 +48,8 @@ export function floorAfterRestart(sets: SetContext, set: BrokerSet): Floor | nul
 export function heardFloorObjection(sets: SetContext, set: BrokerSet, broker: Broker): string | null {
   const heartbeat = sets.heartbeatOf(sets.refOf(set, broker));
   if (heartbeat === null || !set.syncStateSet.includes(broker.id)) return null;
-  // While the floor rises, a complete member's heartbeat is often older than the floor. An incomplete member stops that rise.
+  // A heartbeat from before the floor's last rise is below it even if the member is complete. A member that really lacks
+  // messages keeps its master from confirming more, so the floor stops rising and a later heartbeat is judged.
   if (heartbeat.atMs < sets.floors.changedAtMs(set) + HEARTBEAT_SLACK_MS) return null;
   const floor = set.master === null ? floorAfterRestart(sets, set) : sets.floors.of(set);
   return floorObjection(set, floor, heartbeat);
@@ -55,6 +57,15 @@ export function heardFloorObjection(sets: SetContext, set: BrokerSet, broker: Br
 
 export const heardFaultOf = (sets: SetContext, set: BrokerSet, broker: Broker): BrokerFault | null =>
   sets.plugInReportOf(sets.refOf(set, broker))?.fault ?? null;
+
+export const hasCurrentPlugIn = (sets: SetContext, set: BrokerSet, broker: Broker): boolean =>
+  broker.hasPlugIn === true && sets.plugInReportOf(sets.refOf(set, broker))?.isOutdated !== true;
+
+/** Only under a master with the current plug-in is a slave compared, and can repair itself. */
+export function masterComparesSlaves(sets: SetContext, set: BrokerSet): boolean {
+  const master = masterBrokerOf(set);
+  return master !== null && hasCurrentPlugIn(sets, set, master);
+}
 
 /** The objection to a broker by its heartbeats. An election judges by the answers to its probes, which are newer. */
 export const heardObjection = (sets: SetContext, set: BrokerSet, broker: Broker): string | null =>

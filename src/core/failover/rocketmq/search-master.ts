@@ -247,8 +247,12 @@ function choose(
   asked: readonly AskedBroker[],
   isEligible: (broker: ProbedBroker) => boolean,
 ): ElectionChoice {
-  if (search.isLastResort) return chooseFullest(set, asked, isEligible);
+  // If the fullest broker is not eligible, only an operator may give up what it holds.
+  if (search.isLastResort) return chooseFullest(set, asked, isEligible, () => true);
   if (followsRestart(set, search)) return chooseAfterRestart(set, asked, isEligible);
+  // An unclean election also takes a member that has lost its log, whose epoch file must not make it look the fullest.
+  if (search.unsafe && search.reason === 'masterBack')
+    return chooseFullest(set, asked, isEligible, isEligible);
   return chooseMaster(set, asked, isEligible, search.reason === 'adoption' || search.reason === 'epochAhead');
 }
 
@@ -271,7 +275,7 @@ export function searchForSuccessor(
   const search = { reason: 'masterBack', wanted: null, by, evidence: [] } as const;
   if (!electsUncleanly(sets, set, now))
     return { ...search, detail, candidates: set.syncStateSet, unsafe: false };
-  const why = `no member of the sync state set (${set.syncStateSet.join(', ')}) is heard, and unclean election is on`;
+  const why = `no member of the sync state set (${set.syncStateSet.join(', ')}) is heard and fit to be elected, and unclean election is on`;
   return { ...search, detail: why, candidates: [...set.brokers.keys()], unsafe: true };
 }
 

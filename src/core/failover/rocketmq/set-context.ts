@@ -28,7 +28,14 @@ import {
   suspectBroker,
 } from './evidence.ts';
 import { HeardFloors } from './heard-floors.ts';
-import { DEFAULT_ROLE_POLL_MS, detectionTimeMs, mergedPeriods, missedHeartbeatsMs } from './periods.ts';
+import {
+  DEFAULT_HEARTBEAT_MS,
+  DEFAULT_ROLE_POLL_MS,
+  detectionTimeMs,
+  HEARTBEAT_SLACK_MS,
+  mergedPeriods,
+  missedHeartbeatsMs,
+} from './periods.ts';
 
 /** One round of probes to the candidates of an election. */
 export type Collection = {
@@ -340,6 +347,17 @@ export class SetContext {
   /** The broker's newest heartbeat at any node. */
   heartbeatOf(ref: BrokerRef): KnownHeartbeat | null {
     return this.#heartbeats(ref).sort((one, other) => other.atMs - one.atMs)[0] ?? null;
+  }
+
+  /** Since when the broker's process has certainly run: the oldest of the connections on which it still sends heartbeats. */
+  runsSinceMs(ref: BrokerRef): number {
+    const heartbeats = this.#heartbeats(ref);
+    const newestMs = Math.max(...heartbeats.map(({ atMs }) => atMs));
+    // A power cut closes no connection, so an older heartbeat may come from an earlier process.
+    const current = heartbeats.filter(
+      ({ atMs }) => newestMs - atMs < DEFAULT_HEARTBEAT_MS + HEARTBEAT_SLACK_MS,
+    );
+    return Math.min(...current.map(({ atMs, connectedMs = 0 }) => atMs - connectedMs));
   }
 
   /** The newest report of the broker's plug-in, and when it arrived. A node of an earlier release passes on none. */

@@ -19,7 +19,7 @@ import { withSyncStateSet } from '../../state/rocketmq/masters.ts';
 import { firstMaster } from './choose-master.ts';
 import { beginPlannedSearch } from './master-closure.ts';
 import { hasLostItsLog, hasTakenMasterRole } from './master-role.ts';
-import { faultObjection, heardFaultOf } from './objections.ts';
+import { faultObjection, heardFaultOf, masterComparesSlaves } from './objections.ts';
 import { heedRefusal, logAlterRefused } from './records.ts';
 import { beginSearch, type JudgeAgain, searchForSuccessor } from './search-master.ts';
 import { isFoundDead, type SetContext, type SetRun } from './set-context.ts';
@@ -111,7 +111,10 @@ function alterSyncStateSet(
     refuse(refused('brokerNotAlive', `Broker ${dead} of ${name} has not contacted any node lately.`));
     return;
   }
-  for (const broker of set.brokers.values()) {
+  // A master without the current plug-in knows of no faults. It would repeat its whole proposal for ever,
+  // so that no healthy slave could join or be dropped. A member with a fault is still not elected.
+  const newcomersChecked = masterComparesSlaves(sets, set) ? set.brokers.values() : [];
+  for (const broker of newcomersChecked) {
     const isAdded = syncStateSet.includes(broker.id) && !set.syncStateSet.includes(broker.id);
     const objection = isAdded ? faultObjection(heardFaultOf(sets, set, broker)) : null;
     if (objection === null) continue;

@@ -11,7 +11,7 @@ import { lossStepOf, MESSAGES_LOST, MESSAGES_UNREADABLE } from '../../primitives
 import { masterBrokerOf } from '../../state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
 import { type AlertRule, applyAlertRules } from './alert-rules.ts';
-import { heardFaultOf } from './objections.ts';
+import { heardFaultOf, masterComparesSlaves } from './objections.ts';
 import { addLine, recordOf } from './records.ts';
 import type { SetContext } from './set-context.ts';
 
@@ -24,11 +24,19 @@ const LOSS_SHOWN_MS = 600_000;
  * another explanation, and is cleared when it has not been seen for `clearMs`.
  */
 const STALE_OFFSETS = { ageMs: 20_000, raiseMs: 10_000, clearMs: 60_000 } as const;
+/** A running slave that has not caught up within this time is worth a warning. */
+const JOINS_WITHIN_MS = 60_000;
 
 const LOG_DAMAGED = 'logDamaged';
 const DISK_FULL = 'diskFull';
 /** The faults that a slave repairs by itself, by copying from its master again. A former master may have a damaged log. */
 const DIVERGENCES: readonly string[] = ['logDiffers', 'queuesDiffer', LOG_DAMAGED];
+
+const EMPTY_THE_STORE =
+  "Stop it, move everything but brokerIdentity out of its store directory, and start it. It then copies the master's log, and rejoins by itself.";
+
+const joined = (parts: readonly (string | null)[]): string | null =>
+  parts.filter((part) => part !== null).join(' ') || null;
 
 const reportOf = (sets: SetContext, set: BrokerSet, broker: Broker) =>
   sets.plugInReportOf(sets.refOf(set, broker));
@@ -49,10 +57,11 @@ function reportedDivergence(sets: SetContext, set: BrokerSet, now: Instant): str
     ({ kind, isMaster }) => !isMaster && DIVERGENCES.includes(kind),
   );
   if (found.length === 0) return null;
-  return (
-    `${found.map(({ sentence }) => sentence).join(' ')} Such a broker is not elected, and cannot join the sync state set. ` +
-    "It repairs itself from a running master, usually within minutes. If the alert lasts, read the lines of its broker.log that begin with 'pollux:'."
-  );
+  const repair =
+    set.master === null || masterComparesSlaves(sets, set)
+      ? "It repairs itself from a running master, which takes longer with a large log. If the alert lasts, read the lines of its broker.log that begin with 'pollux:'."
+      : `It cannot repair itself, because master ${set.master} lacks the current plug-in. ${EMPTY_THE_STORE}`;
+  return `${found.map(({ sentence }) => sentence).join(' ')} Such a broker is not elected. ${repair}`;
 }
 
 /** The divergences that the nodes have found by comparing epoch files; see `admit-slaves.ts`. */
@@ -68,14 +77,14 @@ function forkedLogs({ name, brokers }: BrokerSet): string | null {
     : 'The epoch files do not show that RocketMQ would truncate those messages';
   return (
     `${findings.join(' ')} ${why}, so the nodes keep such a broker out of the sync state set. ` +
-    "Stop it, move everything but brokerIdentity out of its store directory, and start it. It then copies the master's log, and rejoins by itself."
+    EMPTY_THE_STORE
   );
 }
 
 const brokerDiverged = (sets: SetContext, set: BrokerSet, now: Instant): string | null =>
-  [forkedLogs(set), reportedDivergence(sets, set, now)].filter((part) => part !== null).join(' ') || null;
+  joined([forkedLogs(set), reportedDivergence(sets, set, now)]);
 
-function brokerUnfit(sets: SetContext, set: BrokerSet, now: Instant): string | null {
+function reportedUnfitness(sets: SetContext, set: BrokerSet, now: Instant): string | null {
   const found = faultsOf(sets, set, now).filter(({ kind, isMaster }) =>
     isMaster ? kind !== LOG_DAMAGED : !DIVERGENCES.includes(kind),
   );
@@ -83,8 +92,35 @@ function brokerUnfit(sets: SetContext, set: BrokerSet, now: Instant): string | n
   const nextStep = found.every(({ kind }) => kind === DISK_FULL)
     ? 'Free space on its disk; it then copies from its master again.'
     : "Read the lines of its broker.log that begin with 'pollux:'.";
-  return `${found.map(({ sentence }) => sentence).join(' ')} Such a broker is not elected, and cannot join the sync state set. ${nextStep}`;
+  return `${found.map(({ sentence }) => sentence).join(' ')} Such a broker is not elected. ${nextStep}`;
 }
+
+/** The heard slaves without a fault whose consumer offsets are at least this old, unless an outage explains that. */
+function slavesWithStaleOffsets(sets: SetContext, set: BrokerSet, ageMs: number, now: Instant): number[] {
+  const isHeard = (broker: Broker): boolean => sets.isHeard(set, sets.refOf(set, broker), now);
+  const master = masterBrokerOf(set);
+  if (master === null || !isHeard(master)) return [];
+  if (sets.context.alerts.about(aboutBrokerSet(set.key)).some(isCritical)) return [];
+  return [...set.brokers.values()].flatMap((slave) => {
+    const report = slave === master || !isHeard(slave) ? null : reportOf(sets, set, slave);
+    return report?.fault === undefined && (report?.offsetsAgeMs ?? 0) >= ageMs ? slave.id : [];
+  });
+}
+
+/** A slave gets its master's consumer offsets only once it has the master's log, so their age covers both connections. */
+function slavesThatCannotJoin(sets: SetContext, set: BrokerSet, now: Instant): string | null {
+  const ids = slavesWithStaleOffsets(sets, set, JOINS_WITHIN_MS, now).filter(
+    (id) => !set.syncStateSet.includes(id) && set.brokers.get(id)?.fork?.verdict !== 'diverged',
+  );
+  if (ids.length === 0) return null;
+  return (
+    `In broker set ${set.name}, ${brokersText(ids)} did not catch up with master ${set.master} for at least ${JOINS_WITHIN_MS / 1_000} s. Such a broker runs, but is outside the sync state set, and is not elected. ` +
+    `Wait if ${commandLine('broker-set show', [set.name])} shows that it is still copying the log. Otherwise open the master's client port and replication port to it, check that the master's ACL accepts it, and read the lines of its broker.log that begin with 'pollux:'.`
+  );
+}
+
+const brokerUnfit = (sets: SetContext, set: BrokerSet, now: Instant): string | null =>
+  joined([reportedUnfitness(sets, set, now), slavesThatCannotJoin(sets, set, now)]);
 
 /** For how long the master has had a confirmed message that nobody can read. Null unless that is worth an alert. */
 function unreadableMsOf(sets: SetContext, set: BrokerSet, now: Instant): number | null {
@@ -102,7 +138,7 @@ function messagesUnreadable(sets: SetContext, set: BrokerSet, now: Instant): str
     unreadableMs === null
       ? `${damage?.sentence} It is the master, so consumers can get damaged messages, or none.`
       : `Master ${set.master} of broker set ${set.name} has acknowledged messages that consumers have been unable to read for ${Math.round(unreadableMs / 1_000)} s, because its consume queues lack them.`;
-  return `${finding} Move the master to a slave that is in sync with ${commandLine('broker-set elect', [set.name], { to: 'ID' })}, and keep the old master's store until the consumers have caught up.`;
+  return `${finding} Move the master to a slave that is in sync with ${commandLine('broker-set elect', [set.name], { to: 'ID' })}. The old master then repairs itself as a slave.`;
 }
 
 /** Corrects the record of the master's election, which may say that nothing was lost. */
@@ -129,29 +165,18 @@ function electionLostMessages(sets: SetContext, set: BrokerSet, now: Instant): s
   return null;
 }
 
-/** The members that copy no consumer offsets, unless an outage or a fault of theirs explains that. */
-function membersWithStaleOffsets(sets: SetContext, set: BrokerSet, now: Instant): number[] {
-  const isHeard = (broker: Broker): boolean => sets.isHeard(set, sets.refOf(set, broker), now);
-  const master = masterBrokerOf(set);
-  if (master === null || !isHeard(master)) return [];
-  if (sets.context.alerts.about(aboutBrokerSet(set.key)).some(isCritical)) return [];
-  return set.syncStateSet.filter((id) => {
-    const member = set.brokers.get(id);
-    const report =
-      member === undefined || member === master || !isHeard(member) ? null : reportOf(sets, set, member);
-    return report?.fault === undefined && (report?.offsetsAgeMs ?? 0) >= STALE_OFFSETS.ageMs;
-  });
-}
-
 function offsetsNotCopied(sets: SetContext, set: BrokerSet, now: Instant): string | null {
   const run = sets.run(set, now);
   const nowMs = now.monotonicMs;
-  const ids = membersWithStaleOffsets(sets, set, now);
+  const ids = slavesWithStaleOffsets(sets, set, STALE_OFFSETS.ageMs, now).filter((id) =>
+    set.syncStateSet.includes(id),
+  );
   if (ids.length > 0) {
     const message =
-      `In broker set ${set.name}, ${brokersText(ids)} copied no consumer offsets from master ${set.master} for at least ${STALE_OFFSETS.ageMs / 1_000} s. ` +
+      `In broker set ${set.name}, ${brokersText(ids)} copied no consumer offsets from master ${set.master} for at least ${(STALE_OFFSETS.ageMs + STALE_OFFSETS.raiseMs) / 1_000} s. ` +
       'After a failover to such a broker, consumers get every message again that they have consumed since its last copy. ' +
-      "Open the master's client port to its slaves, and read the lines of their broker.log that begin with 'pollux:'.";
+      "Open the master's client port to its slaves, and read the lines of their broker.log that begin with 'pollux:'. " +
+      `This alert clears ${STALE_OFFSETS.clearMs / 1_000} s after the copy works again.`;
     run.staleOffsets = { sinceMs: run.staleOffsets?.sinceMs ?? nowMs, seenMs: nowMs, message };
   }
   if (run.staleOffsets === null) return null;
@@ -170,7 +195,7 @@ function plugInOutdated(sets: SetContext, set: BrokerSet): string | null {
     `Broker set ${set.name} runs the plug-in of pollux 0.5.0 on ${brokersText(ids)}. That plug-in can lose acknowledged messages: ` +
     "POP redeliveries and committed transactions under --on-shortage block, a message's second retry in a failover, the messages of a topic that was deleted and created again, " +
     "a successor's messages if the replaced master is restarted and elected again, and up to RocketMQ 5.3.1 the messages of a master that was promoted inside a file's padding. " +
-    "Replace the jar pollux-rocketmq-broker in RocketMQ's lib folder with that of this release, and restart one broker at a time, the slaves first."
+    "Replace the jar pollux-rocketmq-broker in RocketMQ's lib folder with that of this release, and restart one broker at a time. Begin with the slaves, and move the master's role before you restart it."
   );
 }
 

@@ -136,6 +136,8 @@ export function brokerSetElect(store: MutableMetadata, command: BrokerSetElect):
 function lostBytesOf(store: MutableMetadata, set: BrokerSet, command: BrokerSetElect): bigint | null {
   if (command.loss !== undefined) return command.loss === 'none' ? 0n : null;
   if (!set.syncStateSet.includes(command.master)) return command.predictedLossBytes;
+  // A report gives no figure that the history lacks. Released versions did, and replaying their log must not change.
+  if (store.featureLevel >= FLOOR_LEVEL && command.predictedLossBytes === null) return null;
   const running = command.reason === 'masterLost' ? null : masterBrokerOf(set);
   return running === null || stepsDownSafely(store, running) ? 0n : null;
 }

@@ -329,3 +329,54 @@ test('before the upgrade is finished a fault counts already, and nothing new is 
   assert.ok(world.elect(2, true).ok);
   assert.deepEqual([world.set.floor, world.set.uncleanEpoch], [undefined, undefined]);
 });
+
+test('the history proves nothing after a power cut that the nodes did not see', () => {
+  const world = runningSet(PLUG_IN);
+  const disks = [2, 3].map((id) => copyOfDisk(world.broker(id)));
+  world.run(500);
+  for (const id of [1, 2, 3]) world.kill(id);
+  restartAllNodes(world);
+  for (const id of [2, 3]) Object.assign(world.broker(id), disks[id - 2]).restart();
+  world.run(10_000);
+  assert.ok(world.elect(2).ok);
+  world.run(1_000);
+  assert.notDeepEqual(world.lost(), []);
+  assert.deepEqual([world.lastElection.loss, world.lastElection.predictedLossBytes], [undefined, null]);
+});
+
+test('under the plug-in of 0.5.0, a slave with a fault keeps no other slave out, and is not elected', () => {
+  const world = runningSet(PLUG_IN);
+  world.broker(1).report = { isOutdated: true };
+  damageLog(world.broker(2));
+  world.run(4_000);
+  const { masterEpoch, syncStateSetEpoch } = world.set;
+  const proposal = { masterBrokerId: 1, masterEpoch, syncStateSetEpoch, syncStateSet: [1, 2, 3] };
+  const request = { kind: 'alterSyncStateSet', cluster: CLUSTER, name: NAME, ...proposal } as const;
+  assert.ok(world.tier.ask(world.leader, { type: 'brokerSet', request }).ok);
+  assert.match(world.alertOf('brokerDiverged') ?? '', /cannot repair itself, because master 1 lacks/);
+  world.kill(1);
+  world.until(() => world.set.master === 3, 'elected');
+});
+
+test('an unclean election prefers a fuller outsider to a member that has only its epoch file left', () => {
+  const world = runningSet(PLUG_IN);
+  const settings = { policy: null, onShortage: null, detectionMs: null, uncleanElection: true };
+  world.commit({ type: 'brokerSet.setPolicy', name: NAME, ...settings, by: 'eve', wallMs: 1 });
+  world.kill(3);
+  world.run(5_000);
+  assert.ok(world.elect(2).ok);
+  world.run(5_000);
+  killAll(world);
+  world.broker(1).log = [];
+  for (const id of [1, 3]) world.broker(id).restart();
+  world.until(() => world.set.master !== null, 'elected', 20_000);
+  assert.equal(world.set.master, 3);
+});
+
+test('the history calls no election of a broker with the plug-in of 0.5.0 proven', () => {
+  const world = runningSet(PLUG_IN);
+  world.broker(2).report = { isOutdated: true };
+  world.run(2_000);
+  assert.ok(world.elect(2).ok);
+  assert.equal(world.lastElection.loss, undefined);
+});

@@ -88,6 +88,19 @@ test('stale consumer offsets are one steady warning, even if a copy succeeds now
   world.until(() => raised(world).length === 0, 'cleared', 62_000);
 });
 
+test('a running slave that cannot join for a minute is a warning', () => {
+  const world = runningSet(PLUG_IN);
+  world.broker(2).follows = null;
+  world.until(() => !world.set.syncStateSet.includes(2), 'dropped');
+  world.broker(2).report = { offsetsAgeMs: 59_000 };
+  world.run(2_000);
+  assert.deepEqual(raised(world), []);
+  world.broker(2).report = { offsetsAgeMs: 60_000 };
+  world.run(2_000);
+  assert.deepEqual(raised(world), ['brokerUnfit warning']);
+  assert.match(world.alertOf('brokerUnfit') ?? '', /broker 2 did not catch up with master 1.*client port/);
+});
+
 test('stale consumer offsets raise nothing while an outage explains them', () => {
   const world = runningSet(PLUG_IN);
   blockOnShortage(world);
