@@ -4,7 +4,7 @@ import type { GroundPlanner } from '../ground.ts';
 import { resolveBroker } from '../jars.ts';
 import { testRows } from '../row-tests.ts';
 import { DAMAGED_MASTER, FAULTY_SLAVE, ON_THREE_BROKERS, RETURNING_SLAVE } from './losses/comparisons.ts';
-import { EPOCH_FILES } from './losses/epoch-files.ts';
+import { EPOCH_FILES, LOST_EPOCHS } from './losses/epoch-files.ts';
 import { POSITIONS, PROMPT_EXPIRY } from './losses/positions.ts';
 import {
   BLOCKED_SUCCESSOR,
@@ -44,13 +44,14 @@ const ALWAYS_RUN = [
   RECREATED_TOPIC,
   TRUNCATED_TAIL,
   PROMOTED_IN_PADDING,
+  LOST_EPOCHS,
   ...FAULTY_SLAVE,
 ].map(({ name }) => name);
 
 testRows(
   [
     ...rowsOn(redeliveringPair, [BLOCKED_SUCCESSOR, UNCONFIRMED_RETRIES, RECREATED_TOPIC]),
-    ...rowsOn(quietPair, [TRUNCATED_TAIL, ...FAULTY_SLAVE, RETURNING_SLAVE, DAMAGED_MASTER]),
+    ...rowsOn(quietPair, [TRUNCATED_TAIL, LOST_EPOCHS, ...FAULTY_SLAVE, RETURNING_SLAVE, DAMAGED_MASTER]),
     ...rowsOn(quietThree, ON_THREE_BROKERS),
     ...rowsOn(oldestPair, [PROMOTED_IN_PADDING]),
     ...rowsOn(pairWithIdleSuccessor, [...RE_ELECTED_MASTER, ...POSITIONS]),

@@ -1,6 +1,15 @@
 /** The brokers' disks. Each store is a file system of its own in memory, so that it can really be full. */
 import { execFile, spawnSync } from 'node:child_process';
-import { mkdirSync, readdirSync, rmSync, statfsSync, utimesSync } from 'node:fs';
+import {
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statfsSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { mountSmallDisk } from '../../../support/disk-fault.ts';
@@ -11,6 +20,7 @@ const run = promisify(execFile);
 
 const DISK_MEGABYTES = 640;
 const IDENTITY_FILE = 'brokerIdentity';
+const EPOCH_FILE = 'epochFileCheckpoint';
 const FILLER_FILE = 'filler';
 const EXPIRED_DATE = new Date(0);
 
@@ -59,6 +69,14 @@ export class Disks {
   async restoreCopy(broker: Broker): Promise<void> {
     this.empty(broker, { keepsIdentity: true });
     await copyFolder(`${broker.storeDirectory}-older`, broker.storeDirectory);
+  }
+
+  /** As after a power cut, in which a small file can outlive the end of the log. */
+  async restoreCopyButEpochs(broker: Broker): Promise<void> {
+    const epochFile = join(broker.storeDirectory, EPOCH_FILE);
+    const epochs = existsSync(epochFile) ? readFileSync(epochFile) : null;
+    await this.restoreCopy(broker);
+    if (epochs !== null) writeFileSync(epochFile, epochs);
   }
 
   /** A broker without its identity registers with a new id. */

@@ -19,7 +19,7 @@ const ELECTION_IN_FLIGHT_MS = 1_000;
 const LONGEST_STAGGER_MS = 5_000;
 /** RocketMQ marks its disk as full above 90%, but first looks at it a minute after its start. */
 const NEARLY_FULL = { share: 0.93, leastUptimeMs: 60_000 };
-const DISK_LOSSES = ['emptied', 'replaced', 'older', 'older'] as const;
+const DISK_LOSSES = ['emptied', 'replaced', 'older', 'unflushed'] as const;
 type DiskLoss = (typeof DISK_LOSSES)[number];
 
 /** The clients still reach this master, so it collects messages that nobody confirms. */
@@ -55,6 +55,9 @@ async function loseDisk(scene: OneSetScene, broker: Broker, loss: DiskLoss): Pro
     case 'older':
       await disks.restoreCopy(broker);
       return `gets its store as it was at ${seconds(disks.copiedMs(broker) ?? 0)}`;
+    case 'unflushed':
+      await disks.restoreCopyButEpochs(broker);
+      return `keeps its epoch file, but loses all else that it has stored since ${seconds(disks.copiedMs(broker) ?? 0)}`;
   }
 }
 
@@ -62,7 +65,7 @@ const diskLost = (role: 'master' | 'slave'): Inject<OneSetScene> =>
   atServer<OneSetScene>([SET], role, async (scene, { name }, random) => {
     const broker = brokerNamed(scene, name);
     const loss = pick(random, DISK_LOSSES);
-    if (loss === 'older') await ensureOlderCopy(scene, broker);
+    if (loss === 'older' || loss === 'unflushed') await ensureOlderCopy(scene, broker);
     await broker.kill();
     return {
       what: `${name} is killed, and ${await loseDisk(scene, broker, loss)}`,
@@ -76,7 +79,7 @@ const wholeSetKilled: Inject<OneSetScene> = async (scene, random) => {
   for (const { name } of brokers) scene.faultyHosts.add(name);
   const first = pick(random, brokers);
   const loss = pick(random, [...DISK_LOSSES, 'none', 'none'] as const);
-  if (loss === 'older') await ensureOlderCopy(scene, first);
+  if (loss === 'older' || loss === 'unflushed') await ensureOlderCopy(scene, first);
   await Promise.all(brokers.map((broker) => broker.kill()));
   const damage = loss === 'none' ? '' : `, and ${first.name} ${await loseDisk(scene, first, loss)}`;
   const startLater = async (broker: Broker): Promise<void> => {

@@ -36,6 +36,17 @@ final class CompleteEpochFile extends EpochFileCache {
   }
 
   /**
+   * Removes the epochs that the log no longer reaches. A starting broker cuts its log at a damaged or unflushed message, but
+   * keeps its epoch file. Its handshake would then take the last epoch for complete, and confirm messages that it lacks.
+   */
+  synchronized void dropLostEpochs() {
+    long end = logEnd.getAsLong();
+    // The brokers of a set without any message may have no epoch in common. Only a slave without epochs can join then.
+    if (end <= 0) initCacheFromEntries(new ArrayList<>());
+    else truncateSuffixByOffset(end);
+  }
+
+  /**
    * Keeps an epoch that begins exactly where the log now ends. A slave that reconnects to the same master is not told of
    * that epoch again, and would store the epoch's messages under the number of its predecessor.
    */

@@ -12,7 +12,6 @@ import org.apache.rocketmq.store.PutMessageStatus;
 import org.apache.rocketmq.store.ha.HAConnection;
 import org.apache.rocketmq.store.ha.HAConnectionState;
 import org.apache.rocketmq.store.ha.autoswitch.AutoSwitchHAService;
-import org.apache.rocketmq.store.ha.autoswitch.EpochFileCache;
 import pollux.rocketmq.store.BrokerStore;
 
 /**
@@ -36,7 +35,7 @@ final class ConsentHAService extends AutoSwitchHAService {
   private final BrokerStore brokerStore;
   private final OwnFault fault;
   private final ClientSends clientSends;
-  private EpochFileCache epochFile;
+  private CompleteEpochFile epochFile;
   /** Null while this broker is not the master. */
   private volatile MasterEpoch epoch;
   /** Null until this broker first becomes a slave. */
@@ -183,8 +182,7 @@ final class ConsentHAService extends AutoSwitchHAService {
   @Override
   public boolean changeToSlave(String address, int masterEpoch, Long slaveId) {
     stopReplicating();
-    // The brokers of a set without any message may have no epoch in common. Only a slave without epochs can join then.
-    if (defaultMessageStore.getMaxPhyOffset() <= 0) epochFile.initCacheFromEntries(Collections.emptyList());
+    epochFile.dropLostEpochs();
     try {
       if (client == null) client = new GuardedHAClient(this, epochFile, slaveId, brokerStore);
     } catch (IOException failure) {

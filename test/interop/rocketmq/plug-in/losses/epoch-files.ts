@@ -1,9 +1,9 @@
-/** Up to 5.3.1, a slave can miss an epoch. Its epoch file then labels the log wrongly, and truncation relies on those labels. */
+/** A slave's epoch file can label its log wrongly, and truncation relies on those labels. Up to 5.3.1, a slave can also miss an epoch. */
 import { eventually } from '../../../../support/eventually.ts';
 import { replicationOf } from '../../replication.ts';
-import { send, sendUnconfirmed } from './requests.ts';
+import { bodyText, send, sendUnconfirmed } from './requests.ts';
 import { SET, type Stage, type StagedRow } from './stage.ts';
-import { epochsOf } from './store-files.ts';
+import { changeByte, epochsOf, logContains } from './store-files.ts';
 
 /** A slave records an epoch before it stores that epoch's messages, so the caller need only wait for a SEND_OK. */
 function expectEqualEpochs(stage: Stage, when: string): void {
@@ -80,6 +80,42 @@ async function reconnected(stage: Stage): Promise<void> {
   await stage.repair();
   await judgeEpochs(stage, 'reconnected');
 }
+
+/** The slave's recovery cuts its log at the damaged message, two epochs back. The policy keeps that slave a member. */
+async function logShorterThanEpochs(stage: Stage): Promise<void> {
+  const { first, second, ground, findings } = stage;
+  const topic = 'lost-epochs';
+  const early = { topic, name: 'early', count: 20 };
+  const late = { topic, name: 'late', count: 20 };
+  await stage.createTopic(topic);
+  await send(first, early);
+  for (const master of [second, first]) {
+    await stage.elect(master);
+    await ground.whole();
+    await stage.awaitWrites(master);
+  }
+  await stage.onShortage('block');
+  await second.kill();
+  changeByte(second, bodyText(early.name, 10));
+  await second.start();
+  await stage.awaitWrites(first);
+  await send(first, late);
+  const hasAll = logContains(second, bodyText(late.name, late.count - 1));
+  findings.expect(hasAll, 'the slave has confirmed messages that its log lacks');
+  if (!hasAll) return;
+
+  await stage.failOver();
+  const handler = await stage.startHandler({ topic });
+  await handler.readToEnd(second);
+  handler.expectAll(early, 'messages that the slave had to copy again');
+  handler.expectAll(late, 'messages that the slave confirmed after its restart');
+}
+
+export const LOST_EPOCHS: StagedRow = {
+  name: 'log-shorter-than-epochs',
+  what: 'a slave whose log has lost whole epochs copies them again before it confirms anything',
+  run: logShorterThanEpochs,
+};
 
 export const EPOCH_FILES: readonly StagedRow[] = [
   {
