@@ -3,7 +3,7 @@
  * here decides anything.
  */
 
-import { randomInt, randomUUID } from 'node:crypto';
+import { randomInt } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { BackupSchedule } from '../backup/schedule.ts';
@@ -17,6 +17,7 @@ import { assertLimits } from '../core/primitives/limits.ts';
 import { seededRandom } from '../core/primitives/seeded-random.ts';
 import type { RestoredLog } from '../core/raft/types.ts';
 import type { BrokerGroupKind, MetadataState } from '../core/state/state.ts';
+import { FEATURE_LEVEL } from '../core/state/state-parts.ts';
 import { rankOf } from '../core/state/tier/succession.ts';
 import { HttpBrokers } from '../heartbeat/http-brokers.ts';
 import { BackgroundTimers } from '../platform/background-timers.ts';
@@ -52,6 +53,7 @@ import { redisSettingsOf, siteKindOf } from './settings.ts';
 import { SharedFindings } from './shared-findings.ts';
 import { sharedSettingsOf } from './shared-settings.ts';
 import { retiredMessage, type TakingPart, type TakingPartPorts, takePart } from './taking-part.ts';
+import { newTierId } from './tier-id.ts';
 import { tieToTier } from './tier-ties.ts';
 import { polluxVersion } from './version.ts';
 
@@ -159,7 +161,8 @@ function openBasics(configuration: Configuration, logger: NodeLogger, state: () 
   const dataDirectory = dataDirectoryOf(configuration);
   const secret: SecretReader = (source, what) => secretOf(configuration, source, what);
   const clock = nodeClock();
-  const own = { candidate: candidateOf(configuration, secret, clock.now().wallMs), ownTierId: randomUUID() };
+  const candidate = candidateOf(configuration, secret, clock.now().wallMs);
+  const own = { candidate, ownTierId: newTierId(FEATURE_LEVEL) };
   const tails = openTailArchive({ dataDirectory, node: self }, () => clock.now().wallMs);
   const guards = new ListenerGuards(configuration, { clock, logger, auditLog: logger.unfiltered, state });
   const tls = nodeTlsOf(configuration, logger, () => state().members.get(self)?.httpUrl);
@@ -251,7 +254,7 @@ async function openNode(
   guards.announce(print);
   const measuring = askBrokersInTurn(asking, nodeApi, systemTimers);
   for (const start of CHORES) chores.push(...start(configuration, parts));
-  const founding = { ...own, autoDeclare, peers: () => transport.peers() };
+  const founding = { candidate: own.candidate, autoDeclare, peers: () => transport.peers() };
   const ties = { ...identity, ...founding, access: configuration.access, print, isTerminal };
   const untie = tieToTier({ ...ties, bindTier: (tierId) => log.bindTier(tierId) });
   return {

@@ -1,7 +1,7 @@
 /**
  * The steps that a node takes once it knows its tier (the Raft group). It binds its data directory to the tier, and
  * commits the directory's id (its "mark") so that the tier can detect a lost disk later. It warns if the configured
- * operator token is not valid. The founding node also raises the tier's feature level.
+ * operator token is not valid. The leader of a new tier also raises its feature level.
  */
 import type { ClientReply, ClientRequest } from '../core/leader/requests.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
@@ -17,6 +17,7 @@ import {
   type StandardOutput,
   type TokenCandidate,
 } from './operator-token.ts';
+import { foundingLevelOf } from './tier-id.ts';
 
 export const MARK_LOOK_INTERVAL_MS = 50;
 /** The wait before a retry, after a refusal or while there is no leader. */
@@ -58,18 +59,20 @@ export class TierMark {
 }
 
 type Founding = {
-  /** The tier id that this process proposed. If the state has this id, this process bootstrapped the Raft group. */
-  readonly ownTierId: string;
   /** `pollux serve --auto-declare`. Without it, a new tier refuses undeclared consumer groups. */
   readonly autoDeclare?: boolean;
   readonly access?: { readonly enforceGrants?: boolean | undefined };
   readonly peers: () => ReadonlyMap<NodeName, PeerRelease>;
 };
 
+/** Whether a release of this feature level has founded the tier, and nobody has raised the tier's level yet. */
+const isNewTier = ({ tierId, featureLevel }: Pick<MetadataState, 'tierId' | 'featureLevel'>): boolean =>
+  featureLevel === 0 && tierId !== null && foundingLevelOf(tierId) === FEATURE_LEVEL;
+
 /**
- * Enables all features of a new installation. It has no older release to roll back to, so the node that bootstrapped it
- * raises the feature level as soon as all members support that. In an existing installation an operator raises the
- * level.
+ * Enables all features of a new tier. It has no older release to roll back to, so its leader raises the feature level as
+ * soon as all members support that. The decision rests on the replicated state alone, so it survives restarts. In a tier
+ * that another release has founded, an operator raises the level.
  */
 export class FirstRaise {
   readonly #node: NodeName;
@@ -84,10 +87,12 @@ export class FirstRaise {
   /** The request to submit to the local node now, if there is one. */
   look(
     state: Pick<MetadataState, 'tierId' | 'featureLevel' | 'members'>,
+    leads: boolean,
     nowMs: number,
   ): ClientRequest | 'wait' | 'done' {
-    const { ownTierId, peers, autoDeclare, access } = this.#founding;
-    if (state.tierId !== ownTierId || state.featureLevel >= FEATURE_LEVEL) return 'done';
+    const { peers, autoDeclare, access } = this.#founding;
+    if (!isNewTier(state)) return 'done';
+    if (!leads) return 'wait';
     const raise = planRaise(memberReleases(state, { node: this.#node, release: '' }, peers()));
     if (!raise.ok || nowMs < this.#retryMs) return 'wait';
     this.#retryMs = nowMs + RETRY_INTERVAL_MS;
@@ -172,7 +177,7 @@ export function tieToTier(ports: TierTiesPorts): () => void {
     }
     // Raise the feature level before committing the directory's id. That commit makes the node ready, and a ready node
     // should have all features.
-    const raising = firstRaise.look(state, performance.now());
+    const raising = firstRaise.look(state, nodeApi.status().role === 'leader', performance.now());
     const next =
       typeof raising === 'string' ? mark.look(state, nodeApi.isCurrent(), performance.now()) : raising;
     autoDeclare.look(nodeApi, performance.now()).catch((error: unknown) => onFatal(String(error)));

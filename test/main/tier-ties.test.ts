@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict';
-import { createHash } from 'node:crypto';
+import { createHash, randomUUID } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -7,10 +7,47 @@ import { after, afterEach, describe, test } from 'node:test';
 import { nodeName } from '../../src/core/primitives/identifiers.ts';
 import { accepted, refused } from '../../src/core/primitives/refusal.ts';
 import { FEATURE_LEVEL } from '../../src/core/state/state-parts.ts';
-import { MARK_LOOK_INTERVAL_MS, TierMark, tieToTier } from '../../src/main/tier-ties.ts';
+import { foundingLevelOf, newTierId } from '../../src/main/tier-id.ts';
+import { FirstRaise, MARK_LOOK_INTERVAL_MS, TierMark, tieToTier } from '../../src/main/tier-ties.ts';
 import { FakeNode, fakeNode, TOKEN } from '../http/fake-node.ts';
 import { recordingLogger } from '../platform/recording-logger.ts';
 import { eventually } from '../support/eventually.ts';
+
+const CONNECTED = { connected: true, release: '1.2.3', featureLevel: FEATURE_LEVEL };
+const ALL_PEERS = new Map(['node-b', 'node-w'].map((name) => [nodeName(name), CONNECTED]));
+
+function newTier(): FakeNode {
+  const node = fakeNode(0);
+  node.store.tierId = newTierId(FEATURE_LEVEL);
+  return node;
+}
+
+describe('the first raise of the feature level', () => {
+  const look = (change: { tierId?: string; featureLevel?: number }, leads = true) => {
+    const founding = { peers: () => ALL_PEERS, access: { enforceGrants: true } };
+    const { tierId, featureLevel, members } = newTier().store;
+    const state = { tierId, featureLevel, members, ...change };
+    return new FirstRaise(nodeName('node-a'), founding).look(state, leads, 0);
+  };
+
+  test('the leader proposes it with the settings of a new tier, and a follower stays ready to', () => {
+    const settings = { refusesUndeclared: true, enforcesGrants: true };
+    const command = { type: 'tier.raiseLevel', level: FEATURE_LEVEL, ...settings };
+    assert.deepEqual(look({}), { type: 'propose', command });
+    assert.equal(look({}, false), 'wait');
+  });
+
+  test('an upgraded tier waits for its operator, so that it can roll back', () => {
+    assert.equal(look({ tierId: randomUUID() }), 'done', 'a release before 0.6.0 has founded it');
+    assert.equal(look({ tierId: newTierId(FEATURE_LEVEL - 1) }), 'done', 'an older release has founded it');
+    assert.equal(look({ featureLevel: FEATURE_LEVEL - 1 }), 'done', 'it has run on an older release since');
+  });
+
+  test('ids of new tiers differ, and hold the level', () => {
+    assert.notEqual(newTierId(11), newTierId(11));
+    assert.deepEqual([11, 300].map(newTierId).map(foundingLevelOf), [11, 300]);
+  });
+});
 
 describe('tier ties', () => {
   const directory = mkdtempSync(join(tmpdir(), 'pollux-ties-'));
@@ -23,7 +60,6 @@ describe('tier ties', () => {
   function tie(
     nodeApi: FakeNode,
     bind: (tierId: string) => Promise<void> = async () => undefined,
-    ownTierId = 'another tier',
     autoDeclare = false,
   ) {
     const seen = { bound: [] as string[], printed: [] as string[], fatal: [] as string[] };
@@ -33,7 +69,6 @@ describe('tier ties', () => {
       node: SELF,
       directoryId: 'directory-1',
       dataDirectory: directory,
-      ownTierId,
       autoDeclare,
       peers: () => nodeApi.peers,
       bindTier: (tierId) => {
@@ -67,35 +102,24 @@ describe('tier ties', () => {
     assert.deepEqual(seen.fatal, []);
   });
 
-  test('the founder raises the level once all members are connected and know it, and nobody else does', async () => {
-    const current = { connected: true, release: '1.2.3', featureLevel: FEATURE_LEVEL };
-    const other = nodeName('node-b');
-    const witness = nodeName('node-w');
-    const nodeApi = fakeNode(0);
-    nodeApi.peers = new Map([[other, current]]);
-    tie(nodeApi, undefined, 'tier-1');
+  test('the leader of a new tier raises the level once all members are connected, also after a restart', async () => {
+    const nodeApi = newTier();
+    nodeApi.peers = new Map([[nodeName('node-b'), CONNECTED]]);
+    tie(nodeApi);
     await eventually('the mark is left', () => nodeApi.store.joined.has(SELF));
-    await new Promise((done) => setTimeout(done, 2 * MARK_LOOK_INTERVAL_MS));
-    assert.equal(nodeApi.store.featureLevel, 0, 'one is missing');
-    nodeApi.peers = new Map([other, witness].map((name) => [name, current]));
+    assert.equal(nodeApi.store.featureLevel, 0, 'the witness is missing');
+    untie();
+    tie(nodeApi);
+    nodeApi.peers = ALL_PEERS;
     await eventually('the level is raised', () => nodeApi.store.featureLevel === FEATURE_LEVEL);
     assert.equal(nodeApi.store.refusesUndeclared, true);
-
-    untie();
-    const joined = fakeNode(0);
-    joined.peers = nodeApi.peers;
-    tie(joined, undefined, 'the tier that it would have founded');
-    await eventually('the mark is left', () => joined.store.joined.has(SELF));
-    await new Promise((done) => setTimeout(done, 2 * MARK_LOOK_INTERVAL_MS));
-    assert.equal(joined.store.featureLevel, 0);
   });
 
   test('--auto-declare allows undeclared consumer groups, in a new tier and in one that refused them', async () => {
-    const founder = fakeNode(0);
-    const current = { connected: true, release: '1.2.3', featureLevel: FEATURE_LEVEL };
-    founder.peers = new Map(['node-b', 'node-w'].map((name) => [nodeName(name), current]));
+    const founder = newTier();
+    founder.peers = ALL_PEERS;
     founder.answer = () => accepted({ kind: 'current', index: 1 });
-    tie(founder, undefined, 'tier-1', true);
+    tie(founder, undefined, true);
     await eventually('the level is raised', () => founder.store.featureLevel === FEATURE_LEVEL);
     assert.deepEqual([founder.store.refusesUndeclared, founder.store.changes], [false, []]);
 
@@ -103,7 +127,7 @@ describe('tier ties', () => {
     const strict = fakeNode(0);
     strict.apply({ type: 'tier.raiseLevel', level: FEATURE_LEVEL, refusesUndeclared: true });
     strict.answer = founder.answer;
-    tie(strict, undefined, 'another tier', true);
+    tie(strict, undefined, true);
     await eventually('they are allowed', () => !strict.store.refusesUndeclared);
     assert.equal(strict.store.changes.at(-1)?.by, '--auto-declare of node-a');
   });

@@ -44,6 +44,8 @@ export type TierOptions = {
   readonly processOptions?: (name: string) => readonly string[];
   /** All ports enforce TLS, and reads need a token. */
   readonly isSecured?: boolean;
+  /** Runs before all three nodes are started, and has to leave them stopped. */
+  readonly beforeStart?: (nodes: readonly TierNode[]) => Promise<void>;
 };
 
 export type TierNode = {
@@ -200,6 +202,7 @@ export async function startTier(options: TierOptions = {}): Promise<Tier> {
     return tierNode(place, machine, options.processOptions?.(name) ?? [], options.environment ?? {});
   });
   const caFile = options.isSecured ? await secure(directory, nodes) : null;
+  await options.beforeStart?.(nodes);
   return foundTier(nodes, { directory, token: TEST_TOKEN, caFile });
 }
 
