@@ -1,7 +1,8 @@
 /**
  * Connections that logged in with a token. A login lasts as long as its token: the connection ends once the token has
- * expired, or is revoked or rotated. An operator's token is confirmed with the leader before each command. The tokens of
- * applications are judged by this node's state alone, so that they find their masters during an election.
+ * expired, or is revoked or rotated. An operator's token is confirmed with the leader before each command that uses the
+ * operator's role. For all other commands a token of any role is judged by this node's state alone, so that clients find
+ * their masters and keep their subscriptions while there is no leader.
  */
 import { hash } from 'node:crypto';
 import { hasExpired, hasPermission, type Permission } from '../core/access/roles.ts';
@@ -32,7 +33,13 @@ const mayNeedLeader = ({ listener, words }: SentinelCall): boolean =>
     return token === null || hasPermission(grantOf(token).role, 'operate');
   });
 
-/** Runs a command. If it depends on an operator's token, the node first catches up with all committed token changes. */
+/** Whether only operators may call the command, or it gives them access to other users and their connections. */
+function usesOperatorRole({ name }: SentinelCommand, permission: Permission, call: SentinelCall): boolean {
+  if (permission === 'operate' || name === 'acl') return true;
+  return name === 'client' && /^(list|kill)$/i.test(call.words[0] ?? '');
+}
+
+/** Runs a command. If it depends on an operator's role, the node first catches up with all committed token changes. */
 export function runWithCurrentTokens(
   command: SentinelCommand,
   permission: Permission,
@@ -45,10 +52,12 @@ export function runWithCurrentTokens(
     return waits ? tokenBarrier.passForLogin().then(() => command.run(call)) : command.run(call);
   }
   if (user.token === undefined) return command.run(call);
-  const run = (): SentinelReply | Promise<SentinelReply> =>
-    isRevoked(listener, user) ? sendAway(call, REVOKED) : command.run(call);
-  // PING reveals nothing, and a health check should survive an election.
-  if (user.operator === null || command.name === 'ping' || !tokenBarrier.isNeeded()) return run();
+  const run = (permitted = call): SentinelReply | Promise<SentinelReply> =>
+    isRevoked(listener, user) ? sendAway(call, REVOKED) : command.run(permitted);
+  if (user.operator === null) return run();
+  // The command runs without the role, so that it cannot use one that the leader has not confirmed.
+  if (!usesOperatorRole(command, permission, call)) return run({ ...call, user: { ...user, operator: null } });
+  if (!tokenBarrier.isNeeded()) return run();
   if (!nodeApi.isCurrent()) return sendAway(call, NOT_CURRENT);
   return tokenBarrier.pass().then((passed) => (passed.ok ? run() : sendAway(call, NOT_CURRENT)));
 }
