@@ -55,7 +55,12 @@ export const isReceiving = (report: ServerReport): boolean =>
   !report.loading &&
   silentLinkForMs(report) === 0;
 
-type FollowerEvidence = { readonly replica: ReplicaId; readonly evidence: ReplicaEvidence | null };
+type FollowerEvidence = {
+  readonly replica: ReplicaId;
+  readonly evidence: ReplicaEvidence | null;
+  /** The slave receives only what another slave already holds (`outrun.ts`), so it is no sign of a live master. */
+  readonly isOutrun?: boolean;
+};
 
 /** The detection time and the probe interval, from which `receiptWindowMs` is computed. */
 type Pace = { readonly detectionMs: number; readonly probeIntervalMs: number };
@@ -83,7 +88,8 @@ export function stillReceiving(
   pace: Pace & Timed,
 ): { readonly replica: ReplicaId; readonly afterMs: number } | null {
   let best: { readonly replica: ReplicaId; readonly afterMs: number } | null = null;
-  for (const { replica, evidence } of followers) {
+  for (const { replica, evidence, isOutrun } of followers) {
+    if (isOutrun) continue;
     const receipt = evidence?.receipt ?? null;
     const follows = evidence?.answered?.report.follows ?? null;
     if (receipt === null || receipt.fromAddress !== masterAddress || receipt.afterMs <= sinceMs) continue;
@@ -97,6 +103,7 @@ export function stillReceiving(
 
 /**
  * The slaves whose link to `masterAddress` is up, and those whose link is down. Only probes sent since `sinceMs` count.
+ * The link of an outrun slave does not count as up, because its end may still be on the way.
  */
 export function linksSince(
   followers: readonly FollowerEvidence[],
@@ -105,13 +112,14 @@ export function linksSince(
 ): { readonly up: readonly ReplicaId[]; readonly down: readonly ReplicaId[] } {
   const up: ReplicaId[] = [];
   const down: ReplicaId[] = [];
-  for (const { replica, evidence } of followers) {
+  for (const { replica, evidence, isOutrun } of followers) {
     const answered = evidence?.answered ?? null;
     const follows = answered?.report.follows ?? null;
     if (answered === null || follows === null || follows.address !== masterAddress) continue;
     // Assume that the answer describes the moment when the probe was sent.
     if (answered.atMs - answered.answerMs < sinceMs) continue;
-    (follows.linkUp ? up : down).push(replica);
+    if (!follows.linkUp) down.push(replica);
+    else if (!isOutrun) up.push(replica);
   }
   return { up, down };
 }
@@ -240,8 +248,8 @@ export function isGone(input: Evidenced): boolean {
   if (!(flow === null ? input.othersSawFlow === true : isFlowing(flow))) return false;
   const lostMs = lostByMs(input);
   if (stillReceiving(followers, masterAddress, lostMs, lostMs, input) !== null) return false;
-  const stallsMs = followers.flatMap(({ evidence }) => {
-    if (evidence?.answered?.report.follows?.address !== masterAddress) return [];
+  const stallsMs = followers.flatMap(({ evidence, isOutrun }) => {
+    if (isOutrun || evidence?.answered?.report.follows?.address !== masterAddress) return [];
     const { atMs, answerMs } = evidence.answered;
     return atMs > lostMs ? [atMs - answerMs - (evidence.offsetSinceMs ?? atMs)] : [];
   });

@@ -33,6 +33,13 @@ export const DETECTION_MUTANTS: readonly Mutant[] = [
     scenario: 'nodes-shut-out-before-writes-end',
   },
   {
+    name: 'wait-for-a-slave-that-drains-its-socket',
+    profile: 'outages',
+    file: 'src/core/detection/outrun.ts',
+    find: 'offset > report.offset',
+    replace: 'false',
+  },
+  {
     name: 'leave-a-master-that-cannot-save',
     file: 'src/redis/probe.ts',
     find: "ping.detail.includes('MISCONF')",

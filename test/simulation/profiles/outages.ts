@@ -36,6 +36,8 @@ const STALLED_RETURN_MS = 38_000;
 const WAY_OUT_WORKS_MS = 15_000;
 /** A group that may degrade has dropped its lagging slaves this long after its line became narrow. */
 const DEGRADED_WITHIN_MS = 22_000;
+/** This allows for a change of leader in the middle of the failover. */
+const REPLACED_WITHIN_MS = 4_000;
 
 const groupOf = ({ tier }: Life) => must(tier.groups[0], 'a plan has a group');
 const committedOf = (life: Life) => must(life.committed.of(groupOf(life).key), 'it is declared').now;
@@ -108,6 +110,32 @@ async function outlastNarrowLine(life: Life): Promise<void> {
   demand(life.producers.acknowledged.get(key) !== acknowledged, 'a group degrades to go on', describe);
 }
 
+/** Whether a slave beside the master is in sync, so that it holds more than the slaves behind the narrow line. */
+function hasSlaveBesideMaster(life: Life): boolean {
+  const { master, replicas, syncSets } = committedOf(life);
+  const siteOf = (id: string | null) => replicas.find((replica) => replica.id === id)?.site;
+  return syncSets.at(-1)?.members.some(({ replica }) => siteOf(replica) === siteOf(master)) === true;
+}
+
+/** The slaves behind a narrow line go on receiving from a killed master. That must not delay the failover. */
+async function masterDiesBehindNarrowLine(life: Life): Promise<void> {
+  const { faults, faultsMs } = life.plan;
+  const kill = faults.find(({ strike }) => 'brokers' in strike && strike.brokers.kind === 'killServer');
+  const killedMs = kill?.atMs ?? faultsMs;
+  const endMs = life.world.nowMs + faultsMs;
+  life.strikes.schedule(faults);
+  await life.world.run(killedMs);
+  const { epoch } = committedOf(life);
+  if (kill !== undefined && hasSlaveBesideMaster(life)) {
+    const isReplaced = await life.world.runUntil(() => committedOf(life).epoch > epoch, REPLACED_WITHIN_MS);
+    demand(isReplaced, 'a dead master with a complete slave beside it is replaced', () =>
+      life.describe(groupOf(life)),
+    );
+    life.world.count('replacedBehindNarrowLine');
+  }
+  await life.world.run(Math.max(0, endMs - life.world.nowMs));
+}
+
 const liveThroughFaults = (life: Life): Promise<void> => life.liveThroughFaults();
 
 /** A planned move has fenced the group when all servers but one slave die. */
@@ -158,7 +186,7 @@ const EPISODES = {
   lastingFaults: liveThroughFaults,
   greyFault: liveThroughFaults,
   secondFault: liveThroughFaults,
-  masterDiesBehindNarrowLine: liveThroughFaults,
+  masterDiesBehindNarrowLine,
   outlastNarrowLine,
   faultAfterLostIdc,
   loseMajority,
@@ -255,6 +283,7 @@ export const outages: Profile = {
     stallsAlerted: 0.01,
     lostIdcsPaged: 0.01,
     waysOutTaken: 0.02,
+    replacedBehindNarrowLine: 0.01,
     narrowLine: 0.1,
     largePacketsVanish: 0.02,
     slowServerDisk: 0.02,
