@@ -1,5 +1,6 @@
 /** What a listener may ask the worker about what exists on the brokers. */
 
+import type { GroupKey } from '../primitives/identifiers.ts';
 import type { Result } from '../primitives/refusal.ts';
 import type { TopicPlace } from '../state/topic-view.ts';
 
@@ -15,6 +16,8 @@ export type Inventory = {
   readonly writers?: ReadonlyMap<string, readonly string[]>;
   /** One sentence for each master that could not be read, so that the lists may lack what it holds. */
   readonly problems: readonly string[];
+  /** The external clusters that were not read completely, each with the first of its `problems`. */
+  readonly unreadClusters?: ReadonlyMap<GroupKey, string>;
 };
 
 export type InventoryViews = {

@@ -4,7 +4,7 @@
  * declared it.
  */
 import { KINDS } from '../../core/primitives/broker-kinds.ts';
-import { keyParts } from '../../core/primitives/identifiers.ts';
+import { type GroupKey, keyParts } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { Declarations, type Namespace, namespacesOf } from '../../core/state/broker-names/declarations.ts';
 import { NAMING } from '../../core/state/broker-names/occupants.ts';
@@ -52,16 +52,19 @@ export async function askForTopics(
   return found.ok ? found : refuseUnasked(found.refusal.message);
 }
 
-/** Lists the consumer groups at the cluster's brokers. Refuses if the list is incomplete for a reason that `matters`. */
+/**
+ * Lists the consumer groups at the cluster's brokers. Refuses if the list is incomplete. With `needed`, it refuses only
+ * if one of those external clusters was not read.
+ */
 export async function askForGroups(
   { governance }: Ports,
   cluster: string,
-  matters: (problem: string) => boolean = () => true,
+  needed?: readonly GroupKey[],
 ): Promise<Result<Inventory['consumerGroups']>> {
   const inventory = await governance.view('inventory', { cluster });
   if (!inventory.ok) return refuseUnasked(inventory.refusal.message);
-  const { consumerGroups, problems } = inventory.value;
-  const problem = problems.find(matters);
+  const { consumerGroups, problems, unreadClusters } = inventory.value;
+  const [problem] = needed?.flatMap((key) => unreadClusters?.get(key) ?? []) ?? problems;
   return problem === undefined ? accepted(consumerGroups) : refuseUnasked(problem);
 }
 
@@ -132,11 +135,10 @@ export async function findTakeovers(
       .map((name): Takeover => ({ kind: 'adoptTopic', name, group, topic })),
   );
   // Only the new brokers have to answer, because a topic may be moving away from brokers that have failed.
-  const isOfNewBrokers = (problem: string): boolean =>
-    arriving.some(({ namespace }) => [...namespace.holders].some((key) => problem.includes(`${key}:`)));
+  const newBrokers = arriving.flatMap(({ namespace }) => [...namespace.holders]);
   const [unregistered, groups] = await Promise.all([
     unregisteredTopics(ports, cluster, firsts),
-    arriving.length + registered.length > 0 ? askForGroups(ports, cluster, isOfNewBrokers) : accepted([]),
+    arriving.length + registered.length > 0 ? askForGroups(ports, cluster, newBrokers) : accepted([]),
   ]);
   if (!unregistered.ok) return unregistered;
   if (!groups.ok) return groups;

@@ -3,7 +3,7 @@
 import { holderKey } from '../../brokers/host.ts';
 import { askForEach } from '../../brokers/rocketmq/requests.ts';
 import { must } from '../../core/primitives/assert.ts';
-import { keyParts } from '../../core/primitives/identifiers.ts';
+import { type GroupKey, keyParts } from '../../core/primitives/identifiers.ts';
 import { byText, groupBy } from '../../core/primitives/lists.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import { pushTo } from '../../core/routing/allocate.ts';
@@ -30,16 +30,23 @@ const sorted = <Value>(map: ReadonlyMap<string, Value>): [string, Value][] =>
 
 type Ports = Pick<FeaturePorts, 'node' | 'results' | 'withBrokers'>;
 
-async function externalInventories({ node, withBrokers }: Ports, cluster: string): Promise<Inventory[]> {
-  const holders = (await node.externalTasks(null))
-    .map(({ external: { kind, key } }) => ({ kind, ...keyParts(key) }))
-    .filter((holder) => holder.cluster === cluster);
+type ExternalInventory = Inventory & { readonly key: GroupKey };
+
+async function externalInventories({ node, withBrokers }: Ports, cluster: string): Promise<ExternalInventory[]> {
+  const externals = (await node.externalTasks(null))
+    .map(({ external }) => external)
+    .filter(({ key }) => keyParts(key).cluster === cluster);
   const found = await withBrokers((brokerOf) =>
-    Promise.all(holders.flatMap((holder) => brokerOf(holder.kind).inventory?.(holder) ?? [])),
+    Promise.all(
+      externals.map(async ({ kind, key }): Promise<ExternalInventory[]> => {
+        const one = await brokerOf(kind).inventory?.({ kind, ...keyParts(key) });
+        if (one === undefined) return [];
+        if (one.ok) return [{ key, ...one.value }];
+        return [{ key, consumerGroups: [], undeclaredTopics: [], problems: [one.refusal.message] }];
+      }),
+    ),
   );
-  return found.map((one) =>
-    one.ok ? one.value : { consumerGroups: [], undeclaredTopics: [], problems: [one.refusal.message] },
-  );
+  return found.flat();
 }
 
 export async function takeInventory(ports: Ports, cluster: string): Promise<Inventory> {
@@ -81,8 +88,11 @@ export async function takeInventory(ports: Ports, cluster: string): Promise<Inve
   for (const { value } of declared.samples)
     for (const { topic, producerGroup, host } of 'producers' in value ? writersIn(value) : [])
       pushTo(writers, topic, producerGroup ?? host);
+  const unreadClusters = new Map<GroupKey, string>();
+  for (const { key, problems } of externals) if (problems[0] !== undefined) unreadClusters.set(key, problems[0]);
   return {
     ...(writers.size > 0 && { writers }),
+    ...(unreadClusters.size > 0 && { unreadClusters }),
     consumerGroups: sorted(groups).map(([name, read]) => ({
       name,
       topics: [...new Set(read)].filter((topic) => !topic.startsWith(RETRY_PREFIX)).sort(),

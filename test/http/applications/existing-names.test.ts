@@ -35,8 +35,13 @@ async function open(featureLevel = FEATURE_LEVEL) {
     tier.node.apply(commandSchema.parse({ type: 'externalCluster.set', external, by: 'test', wallMs: 1 })),
   );
   const ownerOf = (name: string) => tier.user(name, [`default/${name}`, `live/${name}`]);
-  const brokersHaveGroup = (name: string, topics: string[], problems: string[] = []) =>
-    tier.views.set('inventory', { consumerGroups: [{ name, topics }], undeclaredTopics: [], problems });
+  const brokersHaveGroup = (name: string, topics: string[], unread: readonly string[] = []) =>
+    tier.views.set('inventory', {
+      consumerGroups: [{ name, topics }],
+      undeclaredTopics: [],
+      problems: unread.map(() => 'no broker answers'),
+      unreadClusters: new Map(unread.map((key) => [key, 'no broker answers'])),
+    });
   return { ...tier, pay: ownerOf('pay'), shop: ownerOf('shop'), brokersHaveGroup };
 }
 
@@ -112,9 +117,9 @@ test("a group's first topic on Kafka needs an operator if Kafka has one of the g
   await succeeded(pay.apply(reading('cards')));
   brokersHaveGroup('ledger', ['cards', 'salaries']);
   assert.match(await refusalOf(pay.pollux(...move)), /take over the existing consumer group ledger/);
-  brokersHaveGroup('ledger', [], ['Kafka cluster default/events: a broker is down']);
+  brokersHaveGroup('ledger', [], ['default/events']);
   assert.match((await pay.pollux(...move)).stderr, /not known whether these names exist/);
-  brokersHaveGroup('ledger', ['cards'], ['default/orders-a has no master']);
+  brokersHaveGroup('ledger', ['cards'], ['default/former-events']);
   await succeeded(pay.apply(reading('refunds'), '--plan'));
 
   views.set('existingTopics', accepted(['ledger.dead-letters']));
