@@ -269,10 +269,12 @@ export class WriteChannel {
     this.#written.push(...batch);
     // The kernel hides the progress of a send, so a large batch gets the time that a slow network needs, up to its
     // deadline.
-    const transferMs = batch.reduce((sum, { bytes }) => sum + bytes, 0) / SDK_LIMITS.slowestBytesPerMs;
+    const batchBytes = batch.reduce((sum, { bytes }) => sum + bytes, 0);
+    const transferMs = batchBytes / SDK_LIMITS.slowestBytesPerMs;
     const blockMs = waitMs + Math.floor(Math.max(0, Math.min(transferMs, latestMs - nowMs - waitMs)));
     this.#busySinceMs = nowMs;
     const replies = (await this.#answerWithin(blockMs, sendTogether(connection, [...batch, wait]))) ?? [];
+    this.#memory.noteAnswered(batchBytes);
     if (connection.sessions() !== session) this.#fail('connectionLost', 'the connection changed');
     this.#takeReplies(batch, replies, nowMs);
     // A channel whose writes still lack replicas blocks again at once, so it is not free.
@@ -297,8 +299,8 @@ export class WriteChannel {
    * Reads the server's memory use. An error of INFO is ignored: it either recurs at the write, or is no reason to
    * refuse the write.
    */
-  async #readMemory({ redis }: ClientConnection): Promise<void> {
-    this.#memory.read(await redis.info('memory').catch(() => ''), performance.now());
+  #readMemory({ redis }: ClientConnection): Promise<void> {
+    return this.#memory.read(() => redis.info('memory').catch(() => ''));
   }
 
   /** Where the writes of one call end in the queue, and their size. */
