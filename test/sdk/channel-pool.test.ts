@@ -6,8 +6,8 @@ import { Producer, type SendOutcome } from '../../src/sdk/producer.ts';
 import type { SdkEvent } from '../../src/sdk/sdk-event.ts';
 import type { OutgoingMessage } from '../../src/sdk/stream-message.ts';
 import { eventually, WAIT_LIMIT_MS } from '../support/eventually.ts';
-import { startRedis } from '../support/redis-server.ts';
-import { json, routeAnswer, routeGroup, startFakeNode } from './fake-node.ts';
+import { type RedisServer, startRedis } from '../support/redis-server.ts';
+import { json, routeAnswer, routeGroup, startFakeNode, writeTerms } from './fake-node.ts';
 import { type ProxyVerdict, startRedisProxy } from './redis-proxy.ts';
 import { entriesOn } from './stream-entries.ts';
 
@@ -18,13 +18,21 @@ const HELD = 'x'.repeat(1_000_000);
 /** `eventually` reads the mocked clock, so it would never give up. */
 const BOUNDED = { timeout: WAIT_LIMIT_MS };
 
-/** A producer that has measured a round trip of `roundTripMs` on its first connection. */
-async function stageWith(t: TestContext, roundTripMs: number, writeQueues = 2) {
-  const master = await startRedis({ config: ['user w-1 on nopass ~* &* +@all -@admin'] });
+/** A producer that has measured a round trip of `roundTripMs` on its first connection. It waits for `slave`, if given. */
+async function stageWith(t: TestContext, roundTripMs: number, writeQueues = 2, slave?: RedisServer) {
+  const master = await startRedis({
+    config: ['user w-1 on nopass ~* &* +@all -@admin', 'repl-diskless-sync-delay 0'],
+  });
+  if (slave !== undefined) {
+    await slave.client().replicaof('127.0.0.1', master.port);
+    const client = master.client();
+    await client.set('attached', 'yes');
+    await client.wait(1, 0);
+  }
   const spare = await startRedis({ config: ['user w-1 on nopass ~* &* +@all -@admin'] });
   const proxy = await startRedisProxy(master.port);
   const groups = [
-    routeGroup('a', proxy.address, { writeQueues }),
+    routeGroup('a', proxy.address, { writeQueues, write: writeTerms(1, slave === undefined ? 0 : 1) }),
     routeGroup('b', spare.address, { near: false, idc: 'idc-b' }),
   ];
   const node = await startFakeNode(({ url }) =>
@@ -222,4 +230,29 @@ test('a batch in flight counts against `maxmemory`, also after a reading on anot
   };
   assert.equal(await groupOfLargeWrite(), 'b');
   assert.equal(kindsOf(await finish()), 'acknowledged');
+});
+
+test('no connection acknowledges its batch before the slave holds it', BOUNDED, async (t) => {
+  const slave = await startRedis();
+  t.after(() => slave.stop());
+  const { producer, proxy, count } = await stageWith(t, FAR_MS, 2, slave);
+  // A paused slave does not apply its master's stream, and so confirms none of it.
+  const slaveClient = slave.client();
+  await slaveClient.call('CLIENT', 'PAUSE', WAIT_LIMIT_MS, 'WRITE');
+  for (const commands of proxy.connections) commands.length = 0;
+  const outcomes: SendOutcome[] = [];
+  const send = (body: string) => producer.send('orders', { body }).then((outcome) => outcomes.push(outcome));
+  const waitsOn = (connection: number): number =>
+    proxy.connections[connection]?.filter((command) => command === 'WAIT').length ?? 0;
+  const sends = [send('on the first connection')];
+  await eventually('the first batch waits', () => waitsOn(0) > 0);
+  sends.push(send('opener'));
+  await eventually('a connection is free', () => count('connected') === 2);
+  sends.push(send('on the second connection'));
+  await eventually('a WAIT has ended on each connection', () => waitsOn(0) > 1 && waitsOn(1) > 1);
+  assert.deepEqual(outcomes, []);
+  await slaveClient.call('CLIENT', 'UNPAUSE');
+  await Promise.all(sends);
+  assert.equal(kindsOf(outcomes), 'acknowledged');
+  assert.equal((await entriesOn(slave)).length, roundsToMeasure + sends.length);
 });

@@ -42,7 +42,10 @@ test('code and cause say which alert is meant, and every released code is still 
 });
 
 test('an alert about an outage is critical, and names a group or a broker set', () => {
-  for (const [name, { severity, subjects }] of entries.filter(([, { stopsWrites }]) => stopsWrites)) {
+  const outages = entries.filter(([, { stopsWrites }]) => stopsWrites);
+  const names = outages.map(([name]) => name);
+  for (const name of ['takesNoWrites', 'shortage', 'unprovable']) assert.ok(names.includes(name), name);
+  for (const [name, { severity, subjects }] of outages) {
     assert.equal(severity, 'critical', name);
     assert.ok(
       subjects.every((kind) => kind === 'group' || kind === 'brokerSet'),

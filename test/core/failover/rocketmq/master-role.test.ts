@@ -38,8 +38,10 @@ test('a restarted master keeps its role in a new epoch, also under a pause or if
 
 test('a master that has lost unflushed messages gives way to a member that holds them', () => {
   const world = runningSet(PLUG_IN);
+  const former = world.currentMaster.id;
   cutPower(world, 5);
   world.untilWhole();
+  assert.notEqual(world.currentMaster.id, former);
   world.judge();
 });
 
