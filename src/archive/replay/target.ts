@@ -19,7 +19,10 @@ export async function writableRoute(access: SdkAccess, topic: string): Promise<R
   return route.value.writers === undefined ? route : new WriteGrants(APPLICATION, access).check(route.value);
 }
 
-/** A replay reports its first failure itself, so the producer prints none. */
+/**
+ * A replay reports its first failure itself, so the producer prints none. The producer repeats an unconfirmed write, which
+ * may store that message twice. Otherwise each failover would end the replay, and a second run would duplicate all of it.
+ */
 export const replayProducer = (access: SdkAccess): Producer =>
   new Producer({
     ...access,
