@@ -18,6 +18,7 @@ import {
 import { type Restored, restoreInto } from '../released/backup.ts';
 import { checkConfiguration, metricTypes, unpackDirectory } from '../released/build.ts';
 import { differences } from '../released/compare.ts';
+import { expectedAnswers } from '../released/corrections.ts';
 import { killRunningNodes, type OneNode, startOneNode } from '../released/one-node.ts';
 import { FIRST_RELEASE, fixturePath, RELEASES, readFixture } from '../released/releases.ts';
 import { openApiBreaks } from '../released/schema-changes.ts';
@@ -114,7 +115,7 @@ const LONG_RELEASE = '2e89f2db';
 
 for (const release of RELEASES)
   describe(`release ${release}`, release === LONG_RELEASE ? long('operations') : {}, () => {
-    const answers = readFixture<Answers>(release, 'answers.json');
+    const answers = expectedAnswers(release);
 
     for (const [archive, kept] of [
       ['log', []],

@@ -22,6 +22,8 @@ const HEARTBEAT_MS = 200;
 const TOPICS = ['orders', 'payments'];
 
 let tier: Tier;
+/** How often each node gets each impossible request. */
+const IMPOSSIBLE_ROUNDS = 10;
 const clients: RemotingClient[] = [];
 
 async function clientOf(node: TierNode): Promise<RemotingClient> {
@@ -238,7 +240,7 @@ describe('two brokers and three nodes', () => {
     const negative = { masterBrokerId: -1, masterEpoch: -1 };
     const many = { syncStateSet: Array.from({ length: 60 }, (_, id) => id), syncStateSetEpoch: -1 };
     for (const caller of one.callers) {
-      for (let times = 0; times < 10; times += 1) {
+      for (let times = 0; times < IMPOSSIBLE_ROUNDS; times += 1) {
         const odd = [
           await caller.client.ask(REQUEST.putKvConfig, { fields }),
           await caller.alterSyncStateSet(negative, { syncStateSet: [1], syncStateSetEpoch: 2 }),
@@ -308,8 +310,9 @@ describe('two brokers and three nodes', () => {
     );
     const counting = (line: string): number => pages.filter((text) => text.split('\n').includes(line)).length;
     assert.equal(counting('pollux_broker_set_elections_total{reason="masterLost",outcome="elected"} 1'), 1);
-    // The leader also counts the impossible requests above that came to its own listener.
-    assert.match(pages.join('\n'), /^pollux_sync_state_set_changes_total\{outcome="notTheMaster"\} [1-9]/m);
+    // The leader counts the slave's request, and the impossible ones that came to its own listener. Followers forward none.
+    const refusals = `pollux_sync_state_set_changes_total{outcome="notTheMaster"} ${1 + IMPOSSIBLE_ROUNDS}`;
+    assert.equal(counting(refusals), 1);
     assert.equal(counting('pollux_broker_sets{standing="mastered"} 1'), 3);
   });
 

@@ -16,9 +16,6 @@ const MORE = '(more)';
  */
 const GROWING_LIST = '.neededBy';
 
-/** An IDC's count of masters may be higher. Releases up to 0.4.0 counted none of RocketMQ's. */
-const GROWING_COUNT = /\.idcs\[\d+\]\.masters$/;
-
 /** Served, but another value is no break: places of the log and of the process, results of probes, and words that explain. */
 const FREE = new Set([
   'term',
@@ -87,6 +84,5 @@ export function differences(then: unknown, now: unknown, where: string): string[
         ? differences(value, now[name], `${where}.${name}`)
         : [`${where}.${name} is missing`],
     );
-  if (GROWING_COUNT.test(where) && typeof now === 'number' && now > Number(then)) return [];
   return then === now ? [] : [`${where} is ${JSON.stringify(now)}, and was ${JSON.stringify(then)}`];
 }

@@ -108,7 +108,8 @@ test('nothing is lost with older and emptied disks, or with damaged logs', (t) =
 
 test('releases before 5.4 lose nothing either, also where only the nodes drop silent slaves', (t) => {
   const begin = (seed: number) => worldOf({ ...BEFORE_5_4, noticesSilence: seed % 5 === 0 }, seed);
-  assert.ok(runLives(t, { count: cases(600, 18), begin }).dropsByNodes > 0);
+  const { lives, dropsByNodes } = runLives(t, { count: cases(600, 18), begin });
+  assert.ok(dropsByNodes >= lives / 2, `${dropsByNodes} drops in ${lives} lives`);
 });
 
 test('stock brokers of 5.5 lose messages, but no member ever differs from its master', (t) => {

@@ -1,0 +1,22 @@
+/** The results that a release got wrong, with the right ones. The fixtures stay as the release wrote them. */
+import type { Answers } from './answers.ts';
+import { readFixture } from './releases.ts';
+
+/** RocketMQ's masters in each IDC of a release's fixture. Releases up to 0.4.0 left them out of the IDC's count. */
+const UNCOUNTED_MASTERS: Readonly<Record<string, Readonly<Record<string, number>>>> = {
+  '793f217': { 'idc-a': 2 },
+  '1464884': { 'idc-a': 1 },
+  '2e89f2db': { 'idc-a': 2, 'idc-b': 1 },
+  fe927475: { 'idc-a': 2, 'idc-b': 1 },
+  '3d037122': { 'idc-a': 2, 'idc-b': 1 },
+};
+
+type Status = { readonly body: { readonly idcs: { readonly name: string; masters: number }[] } };
+
+/** What this build has to serve from the release's data directories. */
+export function expectedAnswers(release: string): Answers {
+  const answers = readFixture<Answers>(release, 'answers.json');
+  for (const idc of (answers.http['/v1/status'] as Status).body.idcs)
+    idc.masters += UNCOUNTED_MASTERS[release]?.[idc.name] ?? 0;
+  return answers;
+}
