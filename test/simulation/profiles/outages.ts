@@ -200,8 +200,10 @@ type Episode = keyof typeof EPISODES;
 
 const NAMES = Object.keys(EPISODES) as Episode[];
 const MORE_OFTEN = ['lastingFaults', 'lastingFaults', 'greyFault', 'secondFault'] as const;
+/** Only these episodes meet some of the quotas, which have to hold in any sample of a hundred runs. */
+const FOR_QUOTAS = ['faultAfterLostIdc', 'loseIdc', 'loseIdc', 'masterDiesBehindNarrowLine'] as const;
 /** Consecutive seeds run these episodes in turn. */
-const TURNS: readonly Episode[] = [...NAMES, ...MORE_OFTEN, ...MORE_OFTEN, 'faultAfterLostIdc'];
+const TURNS: readonly Episode[] = [...NAMES, ...MORE_OFTEN, ...MORE_OFTEN, ...FOR_QUOTAS];
 const planSchema = failoverPlanSchema.extend({ episode: z.enum(NAMES) });
 type Plan = z.infer<typeof planSchema>;
 
@@ -281,7 +283,7 @@ export const outages: Profile = {
     outagesPaged: 0.1,
     pagesOfOthers: 0.05,
     stallsAlerted: 0.01,
-    lostIdcsPaged: 0.01,
+    lostIdcsPaged: 0.03,
     waysOutTaken: 0.02,
     replacedBehindNarrowLine: 0.01,
     narrowLine: 0.1,
