@@ -43,7 +43,7 @@ import {
 } from './alignment/preflight.ts';
 import { barOnFailover, overrulesPriority } from './alignment/succession.ts';
 import { fence, reachableReads } from './detection/suspicion.ts';
-import { checkLoss } from './forced-failover.ts';
+import { checkLoss, checkNotRepeated } from './forced-failover.ts';
 import { readerCommands, withReaders } from './maintenance/reader-plan.ts';
 import { openMove, openMovePlan, planMove } from './planned-move.ts';
 import { accountsForPreflight, leftBehind, proveFilesInTurn, withRecords } from './server-files.ts';
@@ -587,7 +587,8 @@ export function failover(context: Context, requester: Requester, request: Failov
     reply(refuseUnderWay(context, group));
     return;
   }
-  const loss = checkLoss(context, group, run, request, now);
+  const isNew = checkNotRepeated(context, group, request, now);
+  const loss = isNew.ok ? checkLoss(context, group, run, request, now) : isNew;
   if (!loss.ok) {
     reply(loss);
     return;

@@ -2,6 +2,7 @@
  * Plans an operator's failover: what each server holds, which would be chosen, and what each choice would lose. It
  * changes nothing.
  */
+import { aboutGroup } from '../../alerts/subject.ts';
 import type { Context } from '../../leader/context.ts';
 import type { GroupRun } from '../../leader/group-run.ts';
 import type { ClientReply, ClientRequest, FailoverPlan } from '../../leader/requests.ts';
@@ -30,10 +31,53 @@ import { findReplica, highestEpoch, isBeingRestored } from '../../state/queries.
 import type { BrokerGroup } from '../../state/state.ts';
 import { eligibilityNow } from './alignment/succession.ts';
 import { asLastSeen, knowsRestarts } from './checkpoints.ts';
+import { recordOfFailover } from './detection/records.ts';
 import { shortfallText, toBeNamed, whyUnread } from './detection/shortfall.ts';
 import { reachableReads } from './detection/suspicion.ts';
 
 type Wish = Pick<Extract<ClientRequest, { type: 'failover' }>, 'to' | 'unsafe'>;
+
+/** Whether the process that the current epoch has promoted still answers as a master. */
+function isServing(context: Context, group: BrokerGroup, now: Instant): boolean {
+  const report = group.master === null ? null : context.freshReport(group, group.master, now);
+  return report?.role === 'master' && report.incarnation === group.reigns.at(-1)?.incarnation;
+}
+
+/** Whether an operator's failover has begun this epoch at a loss, and the group needs no further one. */
+const hasAcceptedLoss = (context: Context, group: BrokerGroup): boolean =>
+  retainedOf(group).length > 0 &&
+  recordOfFailover(context, group)?.reason === 'operatorFailover' &&
+  context.alerts.find('unprovable', aboutGroup(group.key)) === null;
+
+/**
+ * Refuses a failover that has been made already, as when the command is repeated. A failover leaves the old master out
+ * if it can, so it would promote another server than the wanted one. A master that has restarted or was fenced may be
+ * named, because only a promotion lets it take writes again.
+ */
+export function checkNotRepeated(
+  context: Context,
+  group: BrokerGroup,
+  { to, unsafe }: Wish,
+  now: Instant,
+): Result<null> {
+  const { key, phase, master } = group;
+  const field = { field: 'to' };
+  if (phase.kind === 'promoting' && phase.candidate === to)
+    return refused('busy', `${to} is being promoted to the master of ${key} already.`, field);
+  if (phase.kind !== 'active') return accepted(null);
+  if (to === null) {
+    const message = `A forced failover has made ${master} the master of ${key} already. To replace it, name another server.`;
+    const isRepeated = unsafe && hasAcceptedLoss(context, group) && isServing(context, group, now);
+    return isRepeated ? refused('duplicateName', message, field) : accepted(null);
+  }
+  if (to !== master) return accepted(null);
+  if (isServing(context, group, now))
+    return refused('duplicateName', `${to} is the master of ${key} already.`, field);
+  if (context.freshReport(group, to, now) !== null) return accepted(null);
+  const why = whyUnread(context, group, to, now);
+  const message = `Nothing was done: ${to} is the master of ${key}, and ${why}. Name the server that is to replace it.`;
+  return refused('brokerUnreachable', message, field);
+}
 
 /** Refuses a move that may lose writes, unless the operator accepts that and the choice is clear. */
 export function checkLoss(
@@ -139,6 +183,8 @@ function outcomeOf(
 ): Omit<FailoverPlan, 'kind' | 'servers'> {
   const nobody = (detail: string) => ({ chosen: null, detail, retained: [], blocked: false });
   if (isBeingRestored(group) && wish.to === null) return nobody('a restored group needs --unsafe and --to');
+  const isNew = checkNotRepeated(context, group, wish, now);
+  if (!isNew.ok) return nobody(isNew.refusal.message);
   const choice = foresee(context, group, reads, wish, now);
   if (choice.kind === 'promote') {
     const { candidate, ground, retained } = choice;

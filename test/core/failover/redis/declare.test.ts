@@ -175,6 +175,22 @@ test('a forced move of a healthy group goes where it was told', () => {
   assert.equal(tier.group.master, B1);
 });
 
+test('a repeated forced move promotes no other server than the named one', () => {
+  const tier = adoptedGroup();
+  const move = { type: 'failover', group: KEY, to: B1, unsafe: true, by: 'eve' } as const;
+  tier.tier.holdControlAction = ({ action }) => action.kind === 'promote';
+  assert.equal(codeOf(tier.ask(move)), 'accepted');
+  tier.until(() => tier.phase() === 'promoting 2', 'the promotion is committed');
+  assert.match(messageOf(tier.ask(move)), /b1 is being promoted/);
+  tier.tier.releaseControlActions();
+  tier.settled(2, [A2, M]);
+  for (const unsafe of [true, false])
+    assert.match(messageOf(tier.ask({ ...move, unsafe })), /b1 is the master of main\/orders already/);
+  const plan = tier.ask({ type: 'failoverPlan', group: KEY, to: B1, unsafe: true });
+  assert.equal(plan.ok && plan.value.kind === 'failoverPlan' && plan.value.chosen, null);
+  assert.equal(tier.phase(), 'active 2');
+});
+
 test('a forced move is refused for what is unknown and while another one is under way', () => {
   const tier = adoptedGroup();
   const move = { type: 'failover', group: KEY, to: B1, unsafe: false, by: 'eve' } as const;

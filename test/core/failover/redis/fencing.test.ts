@@ -143,4 +143,7 @@ test('an operator who accepts the loss ends a fencing that cannot be proven', ()
   tier.until(() => tier.phase() === 'active 2', 'a new epoch', 5_000);
   assert.equal(tier.group.master, B1);
   assert.match(tier.lastRecord.by, /eve/);
+  tier.tier.run(500);
+  const repeated = tier.ask({ ...request, unsafe: true });
+  assert.match(repeated.ok ? '' : repeated.refusal.message, /has made b1 the master of main\/orders already/);
 });
