@@ -50,7 +50,7 @@ const GROUP: Entry = {
     {
       name: 'tail',
       formerly: 'tail',
-      description: 'inspect the unreplicated writes that were saved from an old master',
+      description: 'inspect the writes of old masters that the present master lacks',
       load: async () => (await import('./commands/tail.ts')).tail,
     },
     {
@@ -72,7 +72,7 @@ const RESYNC: Entry = {
   name: 'resync',
   description:
     "OVERWRITE a detached server with the master's data, and make it a slave again; it loses the writes that the master lacks",
-  load: async () => (await import('./commands/forced-failover.ts')).serverResync,
+  load: async () => (await import('./commands/server-resync.ts')).serverResync,
 };
 
 const SERVER: Entry = {

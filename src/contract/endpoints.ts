@@ -249,7 +249,7 @@ const tierEndpoints = {
     query: tailQuerySchema,
     path: '/v1/groups/:group/tail',
     summary:
-      'Get the unreplicated writes that were saved from an old master, if this node holds the file with them',
+      "Get what is known of the writes that a group's master lacks, and the saved ones if this node holds their file",
     answer: tailAnswerSchema,
   },
   keyValueList: {

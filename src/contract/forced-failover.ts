@@ -5,6 +5,7 @@
 import { z } from 'zod';
 import { type EndpointEntry, read, write } from './endpoint-shapes.ts';
 import { clusterQuerySchema, committedSchema, countSchema, knownNameSchema, nameSchema } from './scalars.ts';
+import { writesFindingSchema } from './tails.ts';
 
 const serverSchema = z.object({
   replica: knownNameSchema,
@@ -63,8 +64,12 @@ export const forcedFailoverEndpoints = {
     summary:
       "Make a server that a failover left detached replicate from the master again, which overwrites the server's data",
     parameters: z.strictObject({ group: nameSchema, replica: nameSchema }),
-    query: clusterQuerySchema,
+    query: clusterQuerySchema.extend({
+      /** Confirms the loss of writes that a replaced tier has acknowledged, and that could not be saved. */
+      unsafe: z.enum(['true', 'false']).default('false'),
+    }),
     body: null,
-    answer: committedSchema,
+    /** `finding` says which writes the server loses. Nodes before 0.6.0 leave it out. */
+    answer: committedSchema.extend({ finding: writesFindingSchema.optional() }),
   },
 } as const satisfies Record<string, EndpointEntry>;

@@ -32,6 +32,16 @@ export const keptTailSchema = z.object({
   others: countSchema,
 });
 
+/** What is known of one server's writes that the master lacks. */
+export const writesFindingSchema = z.object({
+  replica: knownNameSchema,
+  /** The epoch whose master took over without these writes. Null if that is unknown. */
+  epoch: epochSchema.nullable(),
+  /** Only `none` and `saved` say that nothing is lost if the server is overwritten. */
+  state: z.enum(['none', 'saved', 'notSaved', 'unknown', 'notExamined']),
+  detail: z.string(),
+});
+
 export const tailQuerySchema = clusterQuerySchema.extend({
   /**
    * Selects the failover by the epoch of its new master. Default: the newest one from which unreplicated writes were
@@ -56,6 +66,13 @@ export const tailAnswerSchema = z.object({
       commandsLeft: countSchema,
     })
     .nullable(),
+  /**
+   * A finding for each retained server, and for the latest former masters whose unreplicated writes are not known to be
+   * saved. An empty list says that the history knows no such writes. Nodes before 0.6.0 leave the field out.
+   */
+  findings: z.array(writesFindingSchema.extend({ retained: z.boolean() })).optional(),
+  /** True if the node cannot confirm that it is current, so that it may have missed a failover. */
+  stale: z.boolean().optional(),
 });
 
 export type TailAnswer = z.infer<typeof tailAnswerSchema>;

@@ -150,7 +150,8 @@ describe('two sites are lost, and return', leftOutIf(await whyNoSites()), () => 
   test('three nodes run again, all servers are in sync, and no write of the new tier is lost', async () => {
     await page.addNodes();
     for (const server of [1, 2]) assert.equal(await ask(server, 'GET', 'only-in-idc-a'), '1');
-    assert.match(await page.run('redis resync'), /only-in-idc-a/);
+    assert.match(await page.run('redis writes'), /only-in-idc-a.*orders-a-1 holds .* has saved a copy/s);
+    await page.run('redis resync');
     await page.check();
     const written = idsOf('ioredis').slice(writtenBefore);
     await applicationWorks();

@@ -1,9 +1,8 @@
-/** Two things: the table of `pollux group failover --plan` or `--unsafe`, and the command `pollux server resync`. */
+/** The table of `pollux group failover --plan` or `--unsafe`. */
 import type { FailoverPlanAnswer } from '../../contract/forced-failover.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
 import { clusterName, groupName } from '../../core/primitives/identifiers.ts';
-import { done } from '../outcome.ts';
-import type { Complete, Invocation } from '../register.ts';
+import type { Invocation } from '../register.ts';
 import { facts, table } from '../terminal.ts';
 import { countText, yesNo } from '../words.ts';
 
@@ -45,23 +44,3 @@ export function failoverPlanText(
     ]),
   ].join('\n\n');
 }
-
-export const serverResync: Complete = (command, register) =>
-  register(
-    command
-      .argument('<group>', 'the name of the broker group')
-      .argument(
-        '<server-id>',
-        'a server that pollux keeps detached because it may hold writes that the master lacks',
-      ),
-    async ({ ask, cluster }, { positionals: [group, replica] }) => {
-      const answer = await ask(`starting the resync of ${replica}`, 'replicaRelease', {
-        parameters: { group, replica },
-        query: { cluster },
-      });
-      return done(
-        answer,
-        `${replica} is released: the master's data replaces its own, and then it joins the sync set`,
-      );
-    },
-  );

@@ -1,17 +1,17 @@
-/** `pollux group tail`: the unreplicated writes that were saved from old masters when they came back. */
+/** `pollux group tail`: the writes of old masters that the present master lacks, and whether they are saved. */
 import { Command } from 'commander';
 import type { TailAnswer } from '../../contract/tails.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { readCount } from '../option-values.ts';
 import { done } from '../outcome.ts';
 import { type Subcommand, subcommands } from '../register.ts';
-import { type Paint, section, table } from '../terminal.ts';
+import { lineList, type Paint, section, table } from '../terminal.ts';
 import { yesNo } from '../words.ts';
 
 const tailShow: Subcommand = (register) =>
   register(
     new Command('show')
-      .description('show the saved writes of an old master that never reached the new master')
+      .description('show the writes of old masters that never reached the new master, and say if some could not be saved')
       .argument('<group>')
       .option(
         '--epoch <epoch>',
@@ -32,8 +32,34 @@ const tailShow: Subcommand = (register) =>
 
 type Asked = { readonly group: string; readonly cluster: string };
 
-function tailText(paint: Paint, asked: Asked, { tails, shown }: TailAnswer): string {
-  if (shown === null) return `no tail of an old master of ${asked.group} is kept`;
+/** The findings come last, so that a long list of commands does not push them off the screen. */
+function tailText(paint: Paint, asked: Asked, answer: TailAnswer): string {
+  const { tails, shown } = answer;
+  const saved = shown === null ? '' : savedText(paint, asked, tails, shown).trimEnd();
+  return [saved, lineList(findingLines(paint, asked, answer))].filter((part) => part !== '').join('\n\n');
+}
+
+function findingLines(paint: Paint, { group }: Asked, { findings, shown, stale }: TailAnswer): string[] {
+  if (findings === undefined) {
+    const older = "This node's release does not say whether it failed to save some: see 'pollux history list'.";
+    return shown === null ? [`No unreplicated writes of ${group} are saved. ${older}`] : [];
+  }
+  const lines = findings.map(({ state, detail }) =>
+    state === 'none' || state === 'saved' ? detail : paint.warning(detail),
+  );
+  if (stale === true)
+    return [...lines, paint.warning('This node cannot confirm that it is current, and may have missed a failover.')];
+  return lines.length === 0 && shown === null
+    ? [`There are none: no former master in the history of ${group} had writes that its successor lacks.`]
+    : lines;
+}
+
+function savedText(
+  paint: Paint,
+  asked: Asked,
+  tails: TailAnswer['tails'],
+  shown: NonNullable<TailAnswer['shown']>,
+): string {
   const rows = table(
     paint,
     ['EPOCH', 'REPLICA', 'NODE', 'FILE', 'BYTES', 'WRITES', 'DEL (EXPIRY?)', 'OTHER', 'COMPLETE'],

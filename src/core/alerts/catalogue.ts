@@ -248,7 +248,7 @@ export const ALERTS = {
     subjects: ['server'],
     meaning: 'The server may hold writes that the master lacks, so pollux keeps it out of replication',
     remedy:
-      "Copy the data that you need from the server. Then run `pollux server resync`, which overwrites the server's data with the master's.",
+      "`pollux group tail show` says whether the server's own writes are saved. Copy the data that you need from the server. Then run `pollux server resync`, which overwrites the server's data with the master's.",
     page: 'guides/failures.md',
   },
 

@@ -323,6 +323,8 @@ export const LIMITS = {
   /** Commands from an old master's saved unreplicated writes that one answer shows, and their total bytes. */
   tailCommandsShown: 10_000,
   tailBytesShown: 1024 * 1024,
+  /** Former masters of which one answer says that their unreplicated writes are not saved, or not examined. */
+  formerMastersShown: 10,
   /** Files of an old master's unreplicated writes that a node reads at once to show them. */
   tailsReadAtOnce: 1,
   /** Old masters whose unreplicated writes wait to be saved to disk. Those of further ones are not saved. */

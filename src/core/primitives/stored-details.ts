@@ -17,6 +17,34 @@ export const PROOF_NOTES = {
   async: 'the policy async gives no proof',
 } as const;
 
+/** The step of a failover's record in which the old master has returned, and was fenced. */
+export const OLD_MASTER_FENCED = 'oldMasterFenced';
+
+/** The step of a failover's record in which a node has saved the old master's unreplicated writes. */
+export const TAIL_KEPT = 'tailKept';
+
+const TAIL_NOT_KEPT = 'tailNotKept';
+
+/** Whose unreplicated writes could not be saved, and why. */
+export type TailFailure = { readonly replica: string; readonly why: string };
+
+/** The step of a failover's record that reports a {@link TailFailure}. The words between its parts never change. */
+export const tailFailureStep = ({ replica, why }: TailFailure, cut: bigint) => ({
+  step: TAIL_NOT_KEPT,
+  detail: `the unreplicated writes of ${replica} beyond offset ${cut} were not saved: ${why}; it was fenced all the same`,
+});
+
+export function tailFailureIn(
+  steps: readonly { readonly step: string; readonly detail: string }[],
+): TailFailure | null {
+  const detail = steps.find(({ step }) => step === TAIL_NOT_KEPT)?.detail;
+  if (detail === undefined) return null;
+  // Earlier releases wrote "was not kept", and a long detail is cut off at its end.
+  const replica = / of (\S+) /.exec(detail)?.[1] ?? 'an old master';
+  const why = / not (?:saved|kept): (.*?)(?:; it was fenced all the same)?$/.exec(detail)?.[1] ?? detail;
+  return { replica, why };
+}
+
 const ROLE_STEP = 'roleAcknowledged';
 
 /** The step of an election's record in which a broker took its role. Its `detail` must begin with `broker ID`. */

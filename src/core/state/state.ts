@@ -19,7 +19,7 @@ import { laneRecordSchema, serviceHostSchema } from './applications/service.ts';
 import { groupAccessSchema } from './groups/access-state.ts';
 import { AS_FOUND_LEVEL, asFoundShape, sealedLoginSchema } from './groups/as-found.ts';
 import { fromSentinelsSchema } from './groups/from-sentinels.ts';
-import { checkpointSchema, replicaListSchema, retainedSchema } from './groups/restart-state.ts';
+import { checkpointSchema, replicaListSchema, restoreCutSchema, retainedSchema } from './groups/restart-state.ts';
 import { replicaMarksShape, serverTaskSchema } from './groups/server-change-state.ts';
 import { memoryLimitSchema, pendingAlignmentSchema, serverNotesSchema } from './groups/server-notes-state.ts';
 import { type GroupSettings, groupSettingsShape } from './groups/settings.ts';
@@ -414,6 +414,7 @@ const brokerGroupSchema = z.strictObject({
   floor: offsetSchema,
   checkpoint: checkpointSchema.optional(),
   retained: retainedSchema.optional(),
+  restoreCut: restoreCutSchema.optional(),
   /**
    * Set by an automatic failover, which starts a cool-down of `cooldownMs`. Null before the first one, and
    * after an operator has acknowledged it or moved the master.

@@ -4,13 +4,16 @@
  */
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { replicaId } from '../../core/primitives/identifiers.ts';
-import { accepted } from '../../core/primitives/refusal.ts';
+import { accepted, refused } from '../../core/primitives/refusal.ts';
+import { judgeRetained, needsConfirmation } from '../../core/promotion/unreplicated-writes.ts';
 import { checkLevels } from '../../core/state/command-rule.ts';
 import { RESTARTS_LEVEL } from '../../core/state/groups/restart-state.ts';
+import { retainedOf } from '../../core/state/groups/restarts.ts';
 import { highestEpoch } from '../../core/state/queries.ts';
 import {
   keyOf,
   propose,
+  readBarrier,
   requireGroup,
   serve,
   serveBody,
@@ -42,14 +45,25 @@ export const failoverPlan = serveBody(
 
 export const replicaRelease = serve(ENDPOINTS.replicaRelease, async ({ parameters, query, by, ports }) => {
   const key = keyOf(query, parameters.group);
-  const group = requireGroup(ports.nodeApi.state(), key);
-  if (!group.ok) return group;
-  return await propose(ports, {
+  const replica = replicaId(parameters.replica);
+  // A lagging node may not know yet that the server's writes could not be saved.
+  const current = await readBarrier(ports);
+  if (!current.ok) return current;
+  const state = ports.nodeApi.state();
+  const found = requireGroup(state, key);
+  if (!found.ok) return found;
+  const group = found.value;
+  const finding = judgeRetained(state, group, replica, ports.nodeApi.figures().reportOf(key, replica));
+  const isRetained = retainedOf(group).includes(replica);
+  if (isRetained && query.unsafe !== 'true' && needsConfirmation(group, replica, finding))
+    return refused('unprovable', `Nothing was changed. ${finding.detail}`, { field: 'unsafe' });
+  const released = await propose(ports, {
     type: 'group.releaseReplica',
     key,
-    epoch: highestEpoch(group.value),
-    replica: replicaId(parameters.replica),
+    epoch: highestEpoch(group),
+    replica,
     by,
     wallMs: ports.clock.now().wallMs,
   });
+  return released.ok ? accepted({ ...released.value, finding }) : released;
 });

@@ -3,10 +3,14 @@
 import { setImmediate as pause } from 'node:timers/promises';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { HistoryRecordAnswer } from '../../contract/history.ts';
-import { keyParts } from '../../core/primitives/identifiers.ts';
+import type { TailAnswer } from '../../contract/tails.ts';
+import type { NodeApi } from '../../core/node/node-api.ts';
+import { type GroupKey, keyParts } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
 import { type ParsedTail, TailParser } from '../../core/promotion/tail-commands.ts';
+import { judgeFormerMasters, judgeRetained } from '../../core/promotion/unreplicated-writes.ts';
+import { retainedOf } from '../../core/state/groups/restarts.ts';
 import type { HistoryChange, HistoryRecord, KeptTail } from '../../core/state/state.ts';
 import { keyOf, requireGroup, serve } from '../endpoint.ts';
 import { scopeView } from './stops.ts';
@@ -84,6 +88,19 @@ async function firstCommands(bytes: Uint8Array, limit: number): Promise<ParsedTa
   return parser.result();
 }
 
+function findingsOf(nodeApi: NodeApi, key: GroupKey): NonNullable<TailAnswer['findings']> {
+  const state = nodeApi.state();
+  const group = state.groups.get(key);
+  if (group === undefined) return [];
+  const { reportOf } = nodeApi.figures();
+  const ofRetained = retainedOf(group).map((id) => judgeRetained(state, group, id, reportOf(key, id)));
+  const ofFormerMasters = judgeFormerMasters(state, group).slice(0, LIMITS.formerMastersShown);
+  return [
+    ...ofRetained.map((finding) => ({ ...finding, retained: true })),
+    ...ofFormerMasters.map((finding) => ({ ...finding, retained: false })),
+  ];
+}
+
 /**
  * Lists the saved unreplicated writes of a group's old masters. Every node can list the files, but only the node that
  * has a file can show the commands in it.
@@ -99,12 +116,14 @@ export const tailGet = serve(ENDPOINTS.tailGet, async ({ parameters, query, port
   const known = kept.length > 0 ? accepted(null) : requireGroup(state, key);
   if (!known.ok) return known;
   const listed = kept.map(({ recordId, epoch, tail }) => ({ recordId, epoch, ...tailView(tail) }));
+  const overview = { tails: listed, findings: findingsOf(nodeApi, key), stale: !nodeApi.isCurrent() };
   const wanted = kept.find(({ epoch }) => query.epoch === undefined || epoch === query.epoch);
   if (wanted === undefined) {
-    if (query.epoch === undefined) return accepted({ tails: listed, shown: null });
+    if (query.epoch === undefined) return accepted({ ...overview, shown: null });
+    const details = overview.findings.flatMap(({ epoch, detail }) => (epoch === query.epoch ? detail : []));
     return refused(
       'unknownRecord',
-      `No unreplicated writes were saved from the failover to epoch ${query.epoch}.`,
+      [`No unreplicated writes were saved from the failover to epoch ${query.epoch}.`, ...details].join(' '),
       {
         field: 'epoch',
         expected: kept.map(({ epoch }) => epoch).join(', ') || 'none is kept',
@@ -122,5 +141,5 @@ export const tailGet = serve(ENDPOINTS.tailGet, async ({ parameters, query, port
     commands: (parsed?.commands ?? []).map((command) => [...command]),
     commandsLeft: parsed?.commandsLeft ?? 0,
   };
-  return accepted({ tails: listed, shown });
+  return accepted({ ...overview, shown });
 });

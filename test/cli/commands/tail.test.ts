@@ -69,6 +69,6 @@ describe('pollux group tail show', () => {
     const refused = await runAgainst(() => refusal('unknownRecord', 404), ['tail', 'show', 'orders-a']);
     assert.doesNotMatch(refused.stderr, /history list/);
     const none = await runAgainst(answerWith(null, []), ['tail', 'show', 'orders-a']);
-    assert.match(none.stdout, /no tail of an old master of orders-a is kept/);
+    assert.match(none.stdout, /No unreplicated writes of orders-a are saved.*does not say whether it failed/);
   });
 });

@@ -12,7 +12,8 @@ import { statePerReplica } from '../../leader/feature-state.ts';
 import type { GroupRun } from '../../leader/group-run.ts';
 import type { Incarnation, ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
-import { findReplica, isAwaySinceRestore } from '../../state/queries.ts';
+import { tailFailureStep } from '../../primitives/stored-details.ts';
+import { forkAtRestore, type StreamFork } from '../../promotion/unreplicated-writes.ts';
 import type { BrokerGroup, EpochRecord, KeptTail } from '../../state/state.ts';
 import { findMove } from '../../state/tier/history.ts';
 import { addStep } from './detection/records.ts';
@@ -37,22 +38,10 @@ function cutOffBy(group: BrokerGroup, replica: ReplicaId, report: ServerReport):
   return next !== undefined && report.role === 'master' && report.offset > next.cut ? next : null;
 }
 
-/**
- * Like {@link cutOffBy}, for a master of the tier that this one has replaced, whose epochs are not on record. That tier may
- * have failed over once more: its master's backlog then continues the stream from which this tier's master took over.
- */
-function cutOffByRestore(
-  group: BrokerGroup,
-  id: ReplicaId,
-  report: ServerReport,
-): Pick<EpochRecord, 'epoch' | 'cut'> | null {
-  const { retained, epoch } = group;
-  const replica = findReplica(group, id);
-  if (retained === undefined || replica === null || !isAwaySinceRestore(group, replica)) return null;
-  const hasBranched = report.secondLineage === retained.cutLineage;
-  if (report.role !== 'master' || (report.lineage !== retained.cutLineage && !hasBranched)) return null;
-  const cut = hasBranched && report.secondOffset < retained.cut ? report.secondOffset : retained.cut;
-  return report.offset > cut ? { epoch, cut } : null;
+/** Like {@link cutOffBy}, for a master of the tier that this one has replaced. */
+function cutOffByRestore(group: BrokerGroup, id: ReplicaId, report: ServerReport): StreamFork | null {
+  const fork = forkAtRestore(group, id, report);
+  return fork !== null && report.role === 'master' && report.offset > fork.cut ? fork : null;
 }
 
 /** Starts saving an old master's unreplicated writes, if it has any. Returns true if its fence must wait for that. */
@@ -114,6 +103,6 @@ export function onTailControlDone(
     return;
   }
   const why = outcome.kind === 'failed' ? outcome.detail : 'no reason was given';
-  const detail = `the unreplicated writes of ${ref.replica} beyond offset ${action.cut} were not saved: ${why}; it was fenced all the same`;
-  addStep(context, record, { step: 'tailNotKept', detail, measuredLossBytes: null }, now);
+  const line = { ...tailFailureStep({ replica: ref.replica, why }, action.cut), measuredLossBytes: null };
+  addStep(context, record, line, now);
 }

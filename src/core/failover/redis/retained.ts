@@ -7,11 +7,11 @@ import { aboutServer } from '../../alerts/subject.ts';
 import type { Context } from '../../leader/context.ts';
 import type { GroupRun } from '../../leader/group-run.ts';
 import { commandFor } from '../../primitives/command-line.ts';
-import { counted } from '../../primitives/figure-text.ts';
 import type { ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import type { ServerRead } from '../../promotion/coverage.ts';
 import { isEmpty, keysOf } from '../../promotion/holdings.ts';
+import { judgeRetained } from '../../promotion/unreplicated-writes.ts';
 import { retainedOf } from '../../state/groups/restarts.ts';
 import { acknowledgingCount, activeSyncSet } from '../../state/queries.ts';
 import type { BrokerGroup, Replica } from '../../state/state.ts';
@@ -25,16 +25,13 @@ function alertText(context: Context, group: BrokerGroup, { id, endpoints }: Repl
   const answer = keys === null ? 'answers' : `holds ${keys} keys`;
   const set = activeSyncSet(group);
   const isBlocked = set !== null && acknowledgingCount(set) > set.members.length;
-  const move = findMove(context.state(), group.key, group.epoch);
+  const finding = judgeRetained(context.state(), group, id, report);
   const degrade = commandFor(group, 'group set', { 'on-shortage': 'degrade' });
   return [
-    `${id} (${endpoints.client}) is retained: it may hold writes that the master lacks, so it stays fenced and does not replicate.`,
+    `${id} (${endpoints.client}) is retained, so it stays fenced and does not replicate.`,
     `It ${report === null ? whyUnread(context, group, id, now) : answer}.`,
-    ...(move?.tail?.replica === id
-      ? [
-          `${counted(move.tail.writes, 'write')} of it that the master lacks can be read with '${commandFor(group, 'group tail show')}'.`,
-        ]
-      : []),
+    finding.detail,
+    ...(finding.state === 'saved' ? [`'${commandFor(group, 'group tail show')}' prints them.`] : []),
     ...(isBlocked
       ? [`Too few slaves are left to acknowledge any write; '${degrade}' lets writes go on meanwhile.`]
       : []),

@@ -9,7 +9,7 @@ import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { PROOF_NOTES } from '../../primitives/stored-details.ts';
 import { groupCommandRule } from '../command-rule.ts';
-import { activeSyncSet, findReplica, highestEpoch, isAutomaticStopped } from '../queries.ts';
+import { activeSyncSet, findReplica, highestEpoch, isAutomaticStopped, isBeingRestored } from '../queries.ts';
 import { reportMaster } from '../rotations/reports.ts';
 import {
   type AbortedPromotion,
@@ -65,7 +65,7 @@ import {
   rulesThatStay,
   withIncarnations,
 } from './group-changes.ts';
-import { checkpointSchema, RESTARTS_LEVEL, replicaListSchema } from './restart-state.ts';
+import { checkpointSchema, RESTARTS_LEVEL, RESTORE_CUT_LEVEL, replicaListSchema } from './restart-state.ts';
 import { withRetained } from './restarts.ts';
 
 type Promoting = Extract<GroupPhase, { kind: 'promoting' }>;
@@ -490,7 +490,8 @@ function groupActivate(store: MutableMetadata, command: GroupActivate): Result<n
   if (phase.kind !== 'promoting' || phase.epoch !== command.epoch) {
     return refuseStale(group, `phase ${phase.kind}`, `promoting for epoch ${command.epoch}`);
   }
-  const { epoch, reason, candidate, incarnation, cut, recordId } = phase;
+  const { epoch, reason, candidate, incarnation, cut, cutLineage, recordId } = phase;
+  const endsRestore = isBeingRestored(group) && store.featureLevel >= RESTORE_CUT_LEVEL;
   const floorSinks = cut < group.floor;
   const epochRecord: EpochRecord = { epoch, master: candidate, incarnation, lineage: command.lineage, cut };
   store.groups.set(group.key, {
@@ -502,6 +503,7 @@ function groupActivate(store: MutableMetadata, command: GroupActivate): Result<n
     ),
     phase: { kind: 'active' },
     reigns: epochRecordsWith(group, phase, epochRecord),
+    ...(endsRestore && { restoreCut: { epoch, cutLineage, cut } }),
     givenUp: [],
     floor: floorSinks ? cut : group.floor,
     cooldown: startsCooldown(reason) ? { recordId, sinceWallMs: command.wallMs } : null,

@@ -58,6 +58,8 @@ export function releaseOrder({ group, logins }: GroupRelease, id: ReplicaId): Re
 }
 
 function roleText(group: BrokerGroup, id: ReplicaId): string {
+  if (retainedOf(group).includes(id))
+    return 'keeps its data and follows no master, because it may hold writes that the master lacks';
   const role = roleOf(group, id);
   if (role.kind === 'slave') return `follows ${role.masterAddress}, with a login that this master accepts`;
   if (role.kind === 'asFound')

@@ -64,3 +64,16 @@ export const retainedSchema = z.strictObject({
   cut: offsetSchema,
 });
 export type RetainedReplicas = Replicated<typeof retainedSchema>;
+
+/** The feature level that adds the group field `restoreCut`. */
+export const RESTORE_CUT_LEVEL = 11;
+
+/**
+ * The replication id and offset at which the first master of a restored group took over, in `epoch`. Unlike `retained`,
+ * it outlasts later promotions and resyncs, because the servers of the replaced tier may return at any time.
+ */
+export const restoreCutSchema = z.strictObject({
+  epoch: epochSchema,
+  cutLineage: lineageSchema,
+  cut: offsetSchema,
+});

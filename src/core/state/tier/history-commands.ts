@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
+import { TAIL_KEPT } from '../../primitives/stored-details.ts';
 import { commandRule } from '../command-rule.ts';
 import { requireEpoch, requireGroup } from '../groups/group-changes.ts';
 import {
@@ -148,7 +149,7 @@ function historyKeepTail(store: MutableMetadata, command: HistoryKeepTail): Resu
   if (record === null) {
     return refused('unknownRecord', `No history record ${command.recordId} is kept.`, { field: 'recordId' });
   }
-  const step = historyStep('tailKept', command.wallMs, command.detail);
+  const step = historyStep(TAIL_KEPT, command.wallMs, command.detail);
   // The location of the saved writes is stored even if the record has no room for another step.
   const hasRoom = record.steps.length < LIMITS.stepsPerRecord;
   changeRecord(store, record.id, (kept) => ({

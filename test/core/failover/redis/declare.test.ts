@@ -182,6 +182,7 @@ test('a repeated forced move promotes no other server than the named one', () =>
   assert.equal(codeOf(tier.ask(move)), 'accepted');
   tier.until(() => tier.phase() === 'promoting 2', 'the promotion is committed');
   assert.match(messageOf(tier.ask(move)), /b1 is being promoted/);
+  tier.tier.holdControlAction = () => false;
   tier.tier.releaseControlActions();
   tier.settled(2, [A2, M]);
   for (const unsafe of [true, false])

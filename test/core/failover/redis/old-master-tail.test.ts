@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { judgeFormerMasters } from '../../../../src/core/promotion/unreplicated-writes.ts';
 import { PLACES } from '../../node/loop-harness.ts';
-import { adoptedGroup, type GroupTier } from './adopted-group.ts';
+import { adoptedGroup, type GroupTier, KEY } from './adopted-group.ts';
 import { A2, B1, M } from './fake-servers.ts';
 
 /** The master writes what no slave has, falls silent, and answers again as a master when another one reigns. */
@@ -24,6 +25,9 @@ function returned(prepare: (tier: GroupTier) => void = () => undefined): GroupTi
 
 const stepOf = (tier: GroupTier, name: string) => tier.lastRecord.steps.find(({ step }) => step === name);
 
+const findingsOf = (tier: GroupTier): string[] =>
+  judgeFormerMasters(tier.state, tier.group).map(({ state, detail }) => `${state}: ${detail}`);
+
 test('the record names the file, the node that has it, and what is in it, honestly', () => {
   const tier = returned();
   const { tail } = tier.lastRecord;
@@ -35,6 +39,7 @@ test('the record names the file, the node that has it, and what is in it, honest
   const { detail } = stepOf(tier, 'tailKept') ?? { detail: '' };
   assert.match(detail, /2 writes, 0 deletions that may be expiries, 1 other commands; kept on pollux-a/);
   assert.match(detail, /extra bytes do not prove that writes were lost/);
+  assert.deepEqual(findingsOf(tier), []);
 });
 
 test('a tail that cannot be kept is not waited for, and the record says why', () => {
@@ -49,12 +54,24 @@ test('a tail that cannot be kept is not waited for, and the record says why', ()
     /backlogTooShort: gone; it was fenced all the same/,
   );
   assert.equal(tier.servers.done.filter((line) => line === 'm keepTail').length, 0);
+  assert.match(findingsOf(tier).join(), /^notSaved: The writes of m .* not saved: backlogTooShort: gone\.$/);
 });
 
 test('a master that came back as another process has no tail to ask for', () => {
   const tier = returned(({ servers }) => servers.restart(M));
   assert.ok(!tier.servers.done.includes('m keepTail'));
   assert.equal(tier.lastRecord.tail, null);
+  assert.match(findingsOf(tier).join(), /^unknown: m may have had writes/);
+});
+
+test('a switchover leaves no writes behind, and a master that has not returned is not examined', () => {
+  const tier = adoptedGroup();
+  tier.ask({ type: 'switchover', group: KEY, to: A2, planOnly: false, by: 'eve' });
+  tier.settled(2, [B1, M]);
+  assert.deepEqual(findingsOf(tier), []);
+  tier.servers.kill(A2);
+  tier.until(() => tier.phase() === 'active 3' && tier.group.syncSets.length === 1, 'a new master');
+  assert.match(findingsOf(tier).join(), /^notExamined: a2 may have had writes/);
 });
 
 test('the tail is kept when only the other nodes have seen the master return', () => {

@@ -12,6 +12,7 @@ import type { GroupRun } from '../../../leader/group-run.ts';
 import type { ReplicaId } from '../../../primitives/identifiers.ts';
 import type { Instant } from '../../../primitives/instant.ts';
 import { LIMITS } from '../../../primitives/limits.ts';
+import { OLD_MASTER_FENCED } from '../../../primitives/stored-details.ts';
 import type { BrokerGroup, HistoryCandidate, HistoryRecord, SuspicionOutcome } from '../../../state/state.ts';
 import type { HistoryEvidence } from '../../../state/state-parts.ts';
 import { findMove, findNote, historyStep, wasLeftAlone } from '../../../state/tier/history.ts';
@@ -220,7 +221,7 @@ export function noteFencedReturn(
   if (record === null || record.from !== replica || record.to === replica) return;
   const bytes = tailBytes(group, report);
   const detail = `${replica} came back and is fenced at offset ${report.offset}: ${tailText(record, bytes)}`;
-  addStep(context, record, { step: 'oldMasterFenced', detail, measuredLossBytes: bytes }, now);
+  addStep(context, record, { step: OLD_MASTER_FENCED, detail, measuredLossBytes: bytes }, now);
 }
 
 /** Leaves out the sentences that do not fit into a history line. The state would cut it anywhere, even within a command. */
