@@ -2,9 +2,11 @@
  * What is done to the nodes while clients work. A fault lasts until the others take changes again, and then for a time
  * that the seed decides; it is repaired, and the next one waits until every node is current.
  */
-import { rmSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { parse } from 'yaml';
 import type { SeededRandom } from '../../src/core/primitives/seeded-random.ts';
 import { eventually } from '../support/eventually.ts';
+import { freePort } from '../support/ports.ts';
 import type { Sites } from '../support/sites.ts';
 import type { Tier, TierNode } from '../support/tier.ts';
 import type { Clients } from './clients.ts';
@@ -65,15 +67,22 @@ export class Scene {
     return this.#clients.quietly(act);
   }
 
-  /** Replaces the node by one with an empty disk. The other two are the whole configuration in between. */
+  /**
+   * Replaces the node by one with an empty disk. The other two are the whole configuration in between. The new node gets
+   * another peer port, because the tier replaces no running node at its own address.
+   */
   async replace(node: TierNode, askedAt: TierNode): Promise<void> {
+    const formerPeer: string = parse(readFileSync(node.configFile, 'utf8')).listen.peer;
+    const peer = formerPeer.replace(/\d+$/, String(await freePort()));
     await eventually(`${node.name} is replaced`, async () => {
-      const { status } = await this.#tier.call('POST', `/v1/members/${node.name}/replace`, {}, askedAt);
+      const { status } = await this.#tier.call('POST', `/v1/members/${node.name}/replace`, { peer }, askedAt);
       return status < 300;
     });
     await eventually(`${node.name} exits`, () => !node.isRunning());
     await this.goesOn();
     rmSync(node.dataDirectory, { recursive: true });
+    for (const { configFile } of this.nodes)
+      writeFileSync(configFile, readFileSync(configFile, 'utf8').replaceAll(formerPeer, peer));
     await node.start();
   }
 

@@ -47,6 +47,9 @@ function planView(
 
 type Terms = { readonly plan: boolean; readonly allowOneSite: boolean };
 
+const wait = ({ timers }: HttpListenerPorts, durationMs: number): Promise<void> =>
+  new Promise((resolve) => timers.after(durationMs, resolve));
+
 async function changeMembers(
   ports: HttpListenerPorts,
   order: MemberOrder,
@@ -66,10 +69,15 @@ async function changeMembers(
     for (let retry = 0; ; retry += 1) {
       const reply = await ports.nodeApi.submit(request);
       if (reply.ok || reply.refusal.code !== 'noLeader' || retry === RETRIES.count) return reply;
-      await new Promise<void>((resolve) => ports.timers.after(RETRIES.everyMs, resolve));
+      await wait(ports, RETRIES.everyMs);
     }
   };
-  const planned = await ask(true);
+  let planned = await ask(true);
+  // The leader counts a node as running for one election timeout after it has stopped.
+  if (!planned.ok && planned.refusal.code === 'duplicateName' && planned.refusal.field === 'peer') {
+    await wait(ports, ports.nodeApi.figures().timing.electionTimeoutMs);
+    planned = await ask(true);
+  }
   if (!planned.ok) return planned;
   if (planned.value.kind !== 'memberPlan') return unexpectedReply('changeMembers', planned.value);
   if (plan) return accepted(planView(ports, planned.value.plan, null));

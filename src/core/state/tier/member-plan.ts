@@ -154,6 +154,27 @@ function checkAddresses(members: readonly TierMember[], name: NodeName): Result<
   return accepted(null);
 }
 
+/**
+ * Refuses to replace a node that runs at the very address of its replacement. That node is usually the replacement
+ * itself, after the command was repeated, and it would exit and refuse to start again.
+ */
+function checkNotRunning(
+  before: readonly TierMember[],
+  after: readonly TierMember[],
+  name: NodeName,
+  up: readonly NodeName[],
+): Result<null> {
+  const peerIn = (members: readonly TierMember[]): string | undefined =>
+    members.find((member) => member.name === name)?.addresses?.peer.toLowerCase();
+  const peer = peerIn(after);
+  if (!up.includes(name) || peer !== peerIn(before)) return accepted(null);
+  return refused(
+    'duplicateName',
+    `Nothing was changed, because ${name} runs at ${peer} already, and has the tier's log. To give it an empty data directory, stop it first.`,
+    { field: 'peer' },
+  );
+}
+
 function checkMajority(after: readonly TierMember[], up: readonly NodeName[]): Result<null> {
   const voters = votersOf(after);
   if (voters.length === 0)
@@ -210,6 +231,7 @@ export function planMemberChange(
     checkAddresses(after, order.name),
     checkMajority(after, up),
     allowOneSite ? accepted(null) : checkSites(before, after),
+    order.kind === 'replace' ? checkNotRunning(before, after, order.name, up) : accepted(null),
   ];
   for (const checked of checks) if (!checked.ok) return checked;
   return accepted({ ...step.value, warnings: warningsOf(after) });

@@ -51,3 +51,12 @@ test('one node joins at a time, and none at the address of another', () => {
     /^busy: node-c/,
   );
 });
+
+test('a repeated replacement is refused while the new node runs, and accepted once it has stopped', () => {
+  const change = newTier();
+  const replacement = { kind: 'replace', name: 'node-w', addresses };
+  assert.match(change(replacement), /^accepted/);
+  for (const repeated of [replacement, { ...replacement, addresses: {} }])
+    assert.match(change(repeated), /^duplicateName: .*node-w runs at 127.0.0.1:7431 already/);
+  assert.match(change(replacement, { up: ['node-a', 'node-b'] }), /^accepted/);
+});
