@@ -49,7 +49,7 @@ const untilFirst = (
   isWanted: (answer: Answer) => boolean,
 ): Promise<unknown> => Promise.race(asked.map(async (one) => isWanted(await one) || Promise.all(asked)));
 
-/** Requests that are still pending at the end are not cancelled. `src/main` exits without waiting for them. */
+/** Requests that are still pending at the end are not cancelled. `src/main/pollux.ts` exits without waiting for them. */
 export async function askForStatus(connection: AdminClientOptions): Promise<Answer> {
   const answers: Answer[] = [];
   const asked: Promise<Answer>[] = [];

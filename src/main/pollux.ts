@@ -13,7 +13,14 @@ import { resolver } from '../net/outbound/resolver.ts';
 import { setEngineFlag } from '../platform/engine-flags.ts';
 import { polluxVersion } from './version.ts';
 
+/** How long a finished command may take to end by itself. */
+const EXIT_AFTER_MS = 20;
+
+/** A node and a gateway decide themselves when their process ends. */
+let isService = false;
+
 const serve = serveCommand().action(async (options) => {
+  isService = true;
   // Ignore SIGHUP until the real handler is installed. Otherwise a log rotation during start-up would end
   // the process.
   if (options.check !== true) process.on('SIGHUP', () => undefined);
@@ -22,6 +29,7 @@ const serve = serveCommand().action(async (options) => {
 });
 
 const gateway = gatewayCommand().action(async (_options, command) => {
+  isService = true;
   const { runGateway } = await import('./gateway.ts');
   process.exitCode = await runGateway(command.optsWithGlobals());
 });
@@ -94,7 +102,10 @@ process.exitCode = await runCli(
   [dev, serve, gateway],
 );
 
-// `status` leaves requests to frozen nodes pending, and `fetch` cannot cancel a connection attempt, so exit
-// explicitly.
-if (process.argv.includes('status'))
+function exitWhenOutputIsWritten(): void {
   process.stdout.write('', () => process.stderr.write('', () => setImmediate(() => process.exit())));
+}
+
+// A command that asks several nodes at once leaves its requests to unreachable nodes pending, and `fetch` cannot cancel
+// a connection attempt. The timer fires only if something like that keeps the process alive.
+if (!isService) setTimeout(exitWhenOutputIsWritten, EXIT_AFTER_MS).unref();

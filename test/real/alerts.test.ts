@@ -366,6 +366,8 @@ it('a lost node is a warning, a lost majority is critical, and starting them end
   frozen.signal('SIGSTOP');
   assert.equal(await told(last.name, /hears no majority\. Ask (.*?):/, 'deviation'), 'pollux-b or pollux-w');
   await checkEndsWith(2);
+  const frozenFirst = ['--node', frozen.httpUrl, '--node', last.httpUrl, '--timeout', '600'];
+  assert.equal((await runPollux(['alerts', ...frozenFirst], environment())).code, 0);
   const metrics = String((await tier.call('GET', '/metrics')).body);
   assert.match(metrics, /^pollux_node_alerts\{peer="pollux-w",cause="nodeSilent"\} 1$/m);
   assert.match(metrics, /^pollux_health 2$/m);
