@@ -138,7 +138,10 @@ export function openListeners(configuration: Configuration, ports: ListenersPort
               ...stateGaps(nodeApi.state()),
             ],
       console: consoleSettingsOf(configuration, nodes, ports.logger),
-      machine: () => machineFacts(dataDirectory, configuration.backups !== undefined),
+      machine: () => machineFacts(dataDirectory, {
+        writesBackups: configuration.backups !== undefined,
+        hasOperatorsWebhook: configuration.governance.webhooks.operators !== undefined,
+      }),
     },
     redis,
   );

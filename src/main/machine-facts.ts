@@ -14,9 +14,9 @@ async function openFiles(): Promise<MachineAnswer['openFiles']> {
 
 export const machineFacts = async (
   dataDirectory: string,
-  writesBackups: boolean,
+  configured: Pick<MachineAnswer, 'writesBackups' | 'hasOperatorsWebhook'>,
 ): Promise<MachineAnswer> => ({
   openFiles: await openFiles().catch(() => null),
   freeBytes: (await diskSpaceOf(dataDirectory))?.freeBytes ?? null,
-  writesBackups,
+  ...configured,
 });

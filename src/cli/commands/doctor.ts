@@ -172,6 +172,19 @@ function gapFindings(nodes: readonly NodeChecks[]): Finding[] {
   );
 }
 
+/** Only advice, because Prometheus or `pollux status --check` may page the operators instead. */
+function webhookFindings(nodes: readonly NodeChecks[]): Finding[] {
+  const namesWith = (value: boolean | undefined): string =>
+    nodes.flatMap(({ node, machine }) => (machine?.hasOperatorsWebhook === value ? node : [])).join(', ');
+  const without = namesWith(false);
+  const untold = namesWith(undefined);
+  const remedy = "Set 'governance.webhooks.operators' in the configuration: see docs/guides/install.md.";
+  return [
+    ...(without === '' ? [] : [advice(`No operators' webhook is set on ${without}, so no page comes from there. ${remedy}`)]),
+    ...(untold === '' ? [] : [advice(`Not checked on ${untold}, because of an older release.`)]),
+  ];
+}
+
 /** Which RocketMQ brokers refuse sends beyond a rate limit. A tier without such brokers has no such check. */
 function hookChecks(nodes: readonly NodeChecks[]): Check[] {
   if (nodes.every(({ rateLimitHooks }) => rateLimitHooks === undefined)) return [];
@@ -284,6 +297,7 @@ function checksOf(
     ),
     check('security', 'all ports enforce TLS, and all callers have to log in', gapFindings(nodes)),
     check('backups', 'scheduled, and none has failed', noBackups),
+    check('paging', "the operators' webhook is set; 'pollux application webhook-test' calls it", webhookFindings(nodes)),
     check('alerts', 'no others'),
   ];
 }
