@@ -77,7 +77,7 @@ const drillPlanSchema = z.object({
   rows: z.array(drillPlanRowSchema),
   /** The number of groups that did not fit into `rows`. */
   leftOff: countSchema,
-  /** What the moves of broker sets cost, in sentences for the operator. */
+  /** What the moves of broker sets cost, and which masters a return leaves where they are, in sentences for the operator. */
   warnings: z.array(z.string()).optional(),
 });
 
@@ -123,6 +123,8 @@ const drillDetailSchema = drillSummarySchema.extend({
   moves: z.array(drillMoveSchema),
   /** The first few groups whose move did not end as requested. */
   troubles: z.array(z.object({ cluster: knownNameSchema, group: knownNameSchema, detail: z.string() })),
+  /** For the newest drill, if it is a completed return: which masters a failover has left in another IDC. */
+  warnings: z.array(z.string()).optional(),
 });
 
 /** A list of drills, newest first. */

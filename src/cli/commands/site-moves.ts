@@ -149,6 +149,7 @@ export function drillText(paint: Paint, drill: DrillDetail): string {
       rows.length === 0 ? '' : table(paint, ['GROUP', 'STATE', 'MOVE', 'TRIES', 'DETAIL'], rows),
     ),
     section(paint, 'NOT AS ASKED', kept),
+    section(paint, 'STILL IN ANOTHER IDC', lineList(drill.warnings ?? [])),
   ].join('');
 }
 
@@ -319,7 +320,7 @@ export const evacuate: Complete = (command, register) =>
 /** The text at the end of `pollux idc return --help`. */
 const BELONGING = `
 A master belongs in the IDC that it was evacuated from, or else in the one that 'pollux idc return-rule' prefers.
-Groups that you name are moved regardless of their rule.`;
+Groups that you name are moved regardless of their rule. After a failover, name them: the command lists them for you.`;
 
 const HEALTHY_MS = 10_000;
 

@@ -15,9 +15,13 @@ import {
   interruptedTopics,
 } from '../../core/failover/redis/site-moves/set-redirects.ts';
 import type { ClientRequest, ReplyValue } from '../../core/leader/requests.ts';
-import { keyParts, parseGroupKey, siteName } from '../../core/primitives/identifiers.ts';
+import { commandLine } from '../../core/primitives/command-line.ts';
+import { counted } from '../../core/primitives/figure-text.ts';
+import { type GroupKey, keyParts, parseGroupKey, siteName } from '../../core/primitives/identifiers.ts';
+import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
 import { PROGRAM_STEPS, programErrorsIn } from '../../core/promotion/programs.ts';
+import { displacedFrom } from '../../core/state/site-moves/displaced.ts';
 import {
   type Drill,
   type ReturnRule,
@@ -67,12 +71,27 @@ function moveViews({ drillMoves, history }: MetadataState): DrillDetail['moves']
   });
 }
 
+/** For each cluster, the command that brings back the masters which a return leaves out. */
+function displacedWarnings(state: MetadataState, idc: Drill['idc'], moved: readonly GroupKey[]): string[] {
+  const left = displacedFrom(state, idc)
+    .filter((key) => !moved.includes(key))
+    .map(keyParts);
+  return [...new Set(left.map(({ cluster }) => cluster))].map((cluster) => {
+    const names = left.flatMap((one) => (one.cluster === cluster ? one.group : []));
+    const command = commandLine('idc return', [idc, ...names.slice(0, LIMITS.groupsPerNamedDrill)], { cluster });
+    return `This return leaves out ${counted(names.length, 'master')} that a failover took out of ${idc}. For that move back, run: ${command}`;
+  });
+}
+
 function drillDetailView(state: MetadataState, drill: Drill): DrillDetail {
   const isNewest = state.drills.at(-1) === drill;
+  const hasReturned = isNewest && drill.kind === 'return' && drill.outcome === 'completed';
+  const warnings = hasReturned ? displacedWarnings(state, drill.idc, []) : [];
   return {
     ...drillSummaryView(drill),
     moves: isNewest ? moveViews(state) : [],
     troubles: drill.troubles.map(({ group, detail }) => ({ ...keyParts(group), detail })),
+    ...(warnings.length > 0 && { warnings }),
   };
 }
 
@@ -125,9 +144,10 @@ async function planDrill(ports: HttpListenerPorts, request: Extract<ClientReques
   if (reply.value.kind !== 'drillPlan') return unexpectedReply('drillPlan', reply.value);
   const plan = drillPlanView(reply.value, await inSlices(interruptedTopics(ports.nodeApi.state())));
   const moves = setMovesOf(ports.nodeApi.state(), reply.value.rows);
+  const planned = reply.value.rows.map(({ group }) => group);
   const warnings = [
     ...(await lockoutWarnings(ports, moves)),
-    ...(request.kind === 'evacuation' ? switchOffWarnings(reply.value.rows) : []),
+    ...(request.kind === 'evacuation' ? switchOffWarnings(reply.value.rows) : displacedWarnings(ports.nodeApi.state(), request.idc, planned)),
     ...brokerSetWarnings(ports.nodeApi.state(), moves),
   ];
   return accepted(warnings.length === 0 ? plan : { ...plan, warnings });

@@ -3,7 +3,8 @@ import { afterEach, describe, it } from 'node:test';
 import { ENDPOINTS } from '../../../src/contract/endpoints.ts';
 import { epoch, replicaId, siteName } from '../../../src/core/primitives/identifiers.ts';
 import { accepted } from '../../../src/core/primitives/refusal.ts';
-import { keyOf } from '../fake-node.ts';
+import { activate, addGroup, fence, promote } from '../../core/state/ledger.ts';
+import { keyOf, must } from '../fake-node.ts';
 import { closeListeners, openListener } from '../listener-fixture.ts';
 
 afterEach(closeListeners);
@@ -12,6 +13,24 @@ const path = '/v1/drills';
 const evacuation = { kind: 'evacuation', idc: 'idc-a' };
 
 describe('/v1/drills', () => {
+  it('says after a return how to bring back a master that a failover has moved, but not one that was switched over', async () => {
+    for (const [reason, commands] of [
+      ['masterLost', ['pollux idc return idc-a orders --cluster main']],
+      ['switchover', undefined],
+    ] as const) {
+      const { ask, node } = await openListener();
+      for (const command of [addGroup('orders', 7_401), promote(1), activate(1)]) must(node.apply(command));
+      for (const command of [fence(2, { reason }), promote(2, 3), activate(2)]) must(node.apply(command));
+      const begun = await ask(ENDPOINTS.drillBegin, path, { body: { kind: 'return', idc: 'idc-a' } }, 202);
+      assert.ok(begun.kind === 'drillStarted');
+      const { warnings } = await ask(ENDPOINTS.drillGet, `${path}/${begun.drillId}`);
+      assert.deepEqual(
+        warnings?.map((text) => text.split('run: ')[1]),
+        commands,
+      );
+    }
+  });
+
   it('begins an evacuation, shows it in the list, on its page and in the status, and aborts it', async () => {
     const { ask } = await openListener();
     const begun = await ask(ENDPOINTS.drillBegin, path, { body: { ...evacuation, parallel: 2 } }, 202);
