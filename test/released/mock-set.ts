@@ -7,7 +7,6 @@ import { bodyChecksum } from '../../src/rocketmq/wire/messages/registration.ts';
 import { AdminBroker } from '../brokers/rocketmq/admin-broker.ts';
 import { haAddressOf, registrationBody } from '../support/broker-caller.ts';
 import { remotingClient } from '../support/remoting-client.ts';
-import { HELD_PORT } from './answers.ts';
 import type { OneNode } from './one-node.ts';
 
 const REGISTER_EVERY_MS = 250;
@@ -15,7 +14,7 @@ const REGISTER_EVERY_MS = 250;
 export type MockSet = { readonly broker: AdminBroker; stop(): Promise<void> };
 
 export async function startMockSet(
-  node: OneNode,
+  node: Pick<OneNode, 'rocketmqPort'>,
   name: string,
   address: string,
   zone: string,
@@ -32,7 +31,8 @@ export async function startMockSet(
       () => undefined,
     ),
   );
-  await once(front.listen(HELD_PORT, address.split(':')[0]), 'listening');
+  const [host, port] = address.split(':');
+  await once(front.listen(Number(port), host), 'listening');
 
   const client = await remotingClient({ port: node.rocketmqPort });
   let registered = '';

@@ -1,0 +1,151 @@
+/** The commands that manage Redis groups and their servers, and move their masters. */
+import { eventually } from '../../support/eventually.ts';
+import { freePort } from '../../support/ports.ts';
+import { type Row, row } from './row.ts';
+import type { Scene } from './scene.ts';
+
+/** Starts the servers `NAME-1` and `NAME-2`, and waits until the second replicates from the first. */
+async function startPair(scene: Scene, name: string): Promise<void> {
+  const master = await scene.startServer(`${name}-1`);
+  const slave = await scene.startServer(`${name}-2`, { config: [`replicaof 127.0.0.1 ${master.port}`] });
+  const client = slave.client();
+  await eventually(`${name}-2 replicates`, async () => /master_link_status:up/.test(await client.info()));
+}
+
+async function startSentinel(scene: Scene): Promise<void> {
+  await startPair(scene, 'legacy');
+  const config = [`sentinel monitor legacy 127.0.0.1 ${scene.server('legacy-1').port} 1`];
+  const client = (await scene.startServer('sentinel', { sentinel: true, config })).client();
+  await eventually('the Sentinel knows the slave', async () => /slaves=1/.test(await client.info('sentinel')));
+}
+
+const hasAlert = (scene: Scene, group: string, name: string) =>
+  eventually(`${group} has the alert ${name}`, async () =>
+    (await scene.ground.group(group)).alerts.some((alert) => alert.name === name),
+  );
+
+/** A server with a key of its own appears at the address of stock-2. */
+async function replaceSlaveByUnknownServer(scene: Scene): Promise<void> {
+  const { port } = scene.server('stock-2');
+  await scene.server('stock-2').stop();
+  const client = (await scene.startServer('unknown')).client();
+  await client.set('foreign', '1');
+  await client.config('SET', 'port', port);
+  await hasAlert(scene, 'stock', 'unknownData');
+}
+
+async function failOverAutomatically(scene: Scene): Promise<void> {
+  await scene.server('stock-1').kill();
+  await eventually('stock fails over', async () => (await scene.ground.group('stock')).master?.id === 'stock-2');
+}
+
+/** The master dies alone, and the only server left has restarted. */
+async function loseLastCopy(scene: Scene): Promise<void> {
+  await eventually('stock-2 acknowledges alone', async () => {
+    const { syncSets } = await scene.ground.group('stock');
+    return syncSets.at(-1)?.members.length === 0;
+  });
+  await scene.server('unknown').kill();
+  await scene.server('stock-1').start();
+  await eventually('stock-1 can be chosen', async () => {
+    return (await scene.run('group failover stock --unsafe --to stock-1 --plan')).exit === 0;
+  });
+}
+
+const STOCK = '--server {stock-1}@idc-a --server {stock-2}@idc-b --policy any-one --on-shortage degrade';
+const PASSWORD = 'a-password-that-is-long-enough-0123456789';
+
+const GROUP_ROWS: readonly Row[] = [
+  row('group adopt --sentinel {sentinel} --site {legacy-1}=idc-a --site {legacy-2}=idc-b', 'groupAdopt', {
+    given: startSentinel,
+    until: (scene) => scene.isWhole('legacy'),
+  }),
+  row('group release legacy --to-sentinels', ['groupRemove', 'releaseToSentinels']),
+  row('group apply {folder}/groups.yaml', 'groupAdd', {
+    async given(scene) {
+      await startPair(scene, 'cache');
+      const servers = `${scene.server('cache-1').address}@idc-a, ${scene.server('cache-2').address}@idc-b`;
+      scene.write('groups.yaml', `groups:\n  cache: { servers: [${servers}], owner: shop }\n`);
+    },
+    until: (scene) => scene.isWhole('cache'),
+  }),
+  row('group set cache --cooldown 1m', 'groupChange'),
+  row('group align cache --set maxmemory=1gb', 'groupAlign', {
+    changesNothing: 'it changes only the settings of the servers',
+  }),
+  row('group reader add cache metrics --exporter --out {folder}/exporter', 'readerAdd'),
+  row('group reader remove cache metrics', 'readerRemove'),
+  row('group password change cache --from {folder}/password', 'passwordChange', {
+    async given(scene) {
+      scene.write('password', PASSWORD);
+      await eventually('the users are known', async () => /default/.test(await scene.must('group password list cache')));
+    },
+    renews: ['overlap', 'revision', 'passwordsRevision', 'text'],
+  }),
+  row('group password finish cache', 'passwordFinish'),
+  row('group access cache --announce-port cache-2={port}', 'groupAccessSet', {
+    given: async (scene) => scene.values.set('port', String(await freePort())),
+  }),
+  row('group release cache', 'groupRemove'),
+  row(`group add stock ${STOCK} --watch-only`, 'groupAdd', {
+    given: (scene) => startPair(scene, 'stock'),
+    until: (scene) => eventually('stock has a master', async () => (await scene.ground.group('stock')).master),
+  }),
+  row('group take stock', 'groupTake', { until: (scene) => scene.isWhole('stock') }),
+  row('server take stock stock-2 --unsafe', 'replicaTake', {
+    given: replaceSlaveByUnknownServer,
+    until: (scene) => scene.isWhole('stock'),
+  }),
+  row('group acknowledge stock', 'groupAcknowledge', { given: failOverAutomatically }),
+  row('group failover stock --unsafe --to stock-1 --reason gone', 'failover', { given: loseLastCopy }),
+  row('server resync stock stock-2', 'replicaRelease'),
+  row('group release stock', ['groupRemove', 'releaseRetry'], { renews: ['requestedWallMs'] }),
+  row('group release stock --forget', 'releaseForget'),
+];
+
+const isWhole = { until: (scene: Scene) => scene.isWhole('orders-a') };
+
+const SERVER_ROWS: readonly Row[] = [
+  row('group switchover orders-a --to orders-a-2', 'switchover', isWhole),
+  row('group failover orders-a --to orders-a-1', 'failover', isWhole),
+  row('server add orders-a added={added}@idc-b', 'replicaAdd', { given: (scene) => scene.startServer('added') }),
+  row('server drain orders-a added', 'replicaOrder'),
+  row('server resume orders-a added', 'replicaOrder'),
+  row('server replace orders-a added newer={newer}@idc-b', 'replicaAdd', {
+    given: (scene) => scene.startServer('newer'),
+  }),
+  row('server remove orders-a newer', 'replicaOrder', isWhole),
+];
+
+/** An evacuation or a return that finds nothing to move is recorded all the same. */
+const DRILL_RECORDS = ['drills', 'drillMoves', 'reports', 'reportRows'];
+
+/** Waits until the rotation has emptied its first IDC, where it then holds. */
+const holds = (scene: Scene) =>
+  eventually('the rotation holds', async () => (await scene.state()).reports.at(-1)?.steps[1]?.state === 'running');
+
+const DRILL_ROWS: readonly Row[] = [
+  row('drill rotation idc-a --hold 1h --no-wait', 'rotationBegin', { until: holds }),
+  row('drill pause --reason lunch', 'rotationPause'),
+  row('drill resume', 'rotationResume'),
+  row('drill abort --stay', 'rotationAbort'),
+  row('idc return idc-a --healthy 0', 'drillBegin', { renews: DRILL_RECORDS }),
+  row('idc evacuate idc-b', 'drillBegin', { renews: DRILL_RECORDS }),
+  row('idc return idc-b --abort', 'drillAbort', {
+    given: (scene) => scene.must('idc return idc-b --healthy 1h --no-wait'),
+    until: (scene) => scene.isWhole('orders-b'),
+  }),
+  row('idc return-rule --all --prefer idc-a', 'returnRuleSet'),
+  row('idc return-rule --all --remove', 'returnRuleRemove'),
+  row('idc capacity idc-a 40MB/s', 'keyValueSet'),
+  row('idc capacity idc-a --remove', 'keyValueRemove'),
+  // Its only weekday is quiet, so that no window opens during the test.
+  row('drill schedule set never --window 02:00-03:00 --days sun --quiet sun', 'scheduleSet', {
+    renews: ['setWallMs'],
+  }),
+  row('drill schedule remove never', 'scheduleRemove'),
+  row('automation pause --all --for 1h', 'stopAdd', { renews: ['sinceWallMs', 'untilWallMs'] }),
+  row('automation resume --all', 'stopResume'),
+];
+
+export const REDIS_ROWS: readonly Row[] = [...GROUP_ROWS, ...SERVER_ROWS, ...DRILL_ROWS];

@@ -1,0 +1,60 @@
+/** The commands for the tier itself. The last rows take its nodes away. */
+import { readFileSync, rmSync } from 'node:fs';
+import { eventually } from '../../support/eventually.ts';
+import { freePort } from '../../support/ports.ts';
+import { type Row, row } from './row.ts';
+import type { Scene } from './scene.ts';
+
+async function takeFreePorts(scene: Scene): Promise<void> {
+  for (const name of ['port', 'other-port']) scene.values.set(name, String(await freePort()));
+}
+
+async function startEmptyWitness(scene: Scene): Promise<void> {
+  const witness = scene.ground.tier.nodes[2];
+  rmSync(witness.dataDirectory, { recursive: true });
+  await witness.start();
+  await eventually('the new witness votes', async () =>
+    [...(await scene.state()).members.values()].every(({ isLearner }) => isLearner !== true),
+  );
+}
+
+async function loseMajority(scene: Scene): Promise<void> {
+  const { tier } = scene.ground;
+  const [inIdcA, survivor, witness] = tier.nodes;
+  await Promise.all([inIdcA.kill(), witness.kill()]);
+  await eventually('the survivor has no majority', async () => (await tier.call('GET', '/readyz')).status !== 200);
+  scene.values.set('survivor', survivor.configFile);
+}
+
+export const TIER_ROWS: readonly Row[] = [
+  row('init 127.0.0.1 127.0.0.2 127.0.0.3 --plain-clients --out {folder}/tier', []),
+  row('secure authority --out {folder}/authority', []),
+  row('secure enforce-tls --config {folder}/tier/pollux-a/site.yaml', []),
+  row('secure require-tokens --config {folder}/site.yaml', [], {
+    given: (scene) => scene.write('site.yaml', readFileSync(scene.ground.tier.nodes[0].configFile, 'utf8')),
+  }),
+  row('secure require-session-secrets --config {folder}/site.yaml', []),
+  row('tier upgrade finish', 'upgradeFinish', { changesNothing: 'a new tier finishes its upgrade by itself' }),
+  row('tier token add deploy --out {folder}/token', 'tokenAdd'),
+  row('tier token rotate deploy --out {folder}/rotated-token', 'tokenRotate'),
+  row('tier token revoke deploy', 'tokenRevoke'),
+  row('tier restore {folder}/backup --apply', 'restore', {
+    async given(scene) {
+      await scene.must('tier backup {folder}/backup');
+      await scene.must('consumer-group remove ledger');
+    },
+  }),
+  row('member add pollux-c --site idc-a --peer 127.0.0.1:{port} --http http://127.0.0.1:{other-port}', 'memberAdd', {
+    given: takeFreePorts,
+  }),
+  row('member update pollux-c --sentinel 127.0.0.1:{port}', 'memberUpdate', { given: takeFreePorts }),
+  row('member remove pollux-c', 'memberRemove'),
+  row('member replace pollux-w', 'memberReplace', {
+    given: (scene) => scene.ground.tier.nodes[2].stop(),
+    until: startEmptyWitness,
+  }),
+  row('group lift-fence orders-a --unsafe', 'groupLiftFence', { given: loseMajority }),
+  row('member recover --config {survivor} --unsafe', [], {
+    given: (scene) => scene.ground.tier.nodes[1].stop(),
+  }),
+];
