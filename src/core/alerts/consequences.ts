@@ -3,6 +3,7 @@
  * stays raised under its own name, and gets the field `causedBy`. An alert with that field is shown beneath its cause,
  * and is not sent to the operators' pager.
  */
+import { IDC_TIMES } from './paging-times.ts';
 import type { SiteName } from '../primitives/identifiers.ts';
 import { type Alert, isNamed } from './board.ts';
 import type { AlertName } from './catalogue.ts';
@@ -35,14 +36,6 @@ const OF_GROUPS: readonly AlertName[] = [
 /** The alerts about a server or a node that is gone. */
 const OF_HOSTS: readonly AlertName[] = ['noAnswer', 'cannotConnect', 'nameNotResolved', 'nodeSilent'];
 
-/** An alert that began more than this long before `idcLost` is not a consequence of the lost IDC. */
-const EARLIEST_MS = 30_000;
-/**
- * How long the page about `idcLost` is delayed. A page keeps the text that it was first stored with, so it waits until
- * the failovers have ended or are known to be blocked.
- */
-export const IDC_PAGED_AFTER_MS = 10_000;
-
 export const mayFollowLostIdc = (alert: Alert): boolean => isNamed(alert, ...OF_GROUPS, ...OF_HOSTS);
 
 /** The alerts `idcLost` among `alerts`, by their IDC. */
@@ -59,5 +52,5 @@ export function lostIdcsIn(alerts: readonly Alert[]): ReadonlyMap<SiteName, Aler
  */
 export function causeOf(alert: Alert, idcLost: Alert | null): string | undefined {
   if (idcLost === null || !mayFollowLostIdc(alert)) return undefined;
-  return idcLost.sinceWallMs - alert.sinceWallMs > EARLIEST_MS ? undefined : idcLost.id;
+  return idcLost.sinceWallMs - alert.sinceWallMs > IDC_TIMES.earliestMs ? undefined : idcLost.id;
 }

@@ -5,13 +5,7 @@
 import type { GroupKey } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { type Alert, isCritical } from './board.ts';
-import { IDC_PAGED_AFTER_MS } from './consequences.ts';
-
-/**
- * An outage is over when the group has seemed writable for this long. A shorter break is usually a change of cause, as
- * when a failover ends and the new master lacks a slave.
- */
-const OUTAGE_OVER_MS = 5_000;
+import { OUTAGE_TIMES, PAGE_TIMES } from './paging-times.ts';
 
 export class ReportedOutages {
   /** When each reported group was last seen to take no writes. The limit of groups bounds this map. */
@@ -27,11 +21,11 @@ export class ReportedOutages {
 
   /** `stopped` are the groups that the present message of `idcLost` reports. */
   update(idcLost: Alert, stopped: readonly GroupKey[], now: Instant): void {
-    this.#isPaged ||= now.wallMs - idcLost.sinceWallMs >= IDC_PAGED_AFTER_MS;
+    this.#isPaged ||= now.wallMs - idcLost.sinceWallMs >= PAGE_TIMES.idcLostMs;
     if (!this.#isPaged) this.#stoppedMs.clear();
     for (const group of stopped) if (this.isReported(group)) this.#stoppedMs.set(group, now.monotonicMs);
     for (const [group, stoppedMs] of this.#stoppedMs)
-      if (now.monotonicMs - stoppedMs >= OUTAGE_OVER_MS) this.#stoppedMs.delete(group);
+      if (now.monotonicMs - stoppedMs >= OUTAGE_TIMES.longestBreakMs) this.#stoppedMs.delete(group);
   }
 
   /** Whether the page has reported the group's outage, or can still do so. */

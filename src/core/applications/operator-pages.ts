@@ -1,26 +1,10 @@
 /** Decides when an alert is sent to the operators' webhook, so that one failure pages the operators only once. */
+import { PAGE_TIMES, PROMISED } from '../alerts/paging-times.ts';
 import { type Alert, isCritical, isNamed, isTrouble, mostSevere } from '../alerts/board.ts';
 import { entryOf } from '../alerts/catalogue.ts';
-import { IDC_PAGED_AFTER_MS, lostIdcsIn, mayFollowLostIdc } from '../alerts/consequences.ts';
+import { lostIdcsIn, mayFollowLostIdc } from '../alerts/consequences.ts';
 import { firstNames, groupBy } from '../primitives/lists.ts';
-import { NOTIFICATION_LIMITS } from '../state/applications/notifications.ts';
 
-/** The time from the loss of an IDC until its node counts as silent. */
-const NODE_SILENT_MS = 2_000;
-/** If the IDC of a silent node is lost, `idcLost` is raised within this time. */
-const IDC_JUDGED_MS = 10_000;
-/**
- * The time that a slave gets to join a new master before its refusal pages the operators. After every election, even
- * a planned one, the new master is at first the only broker in sync.
- */
-const SLAVE_FOLLOWS_MS = 12_000;
-/** A burst or one large value can keep a healthy master busy for a few seconds, which is no outage. */
-const BURST_MS = 7_000;
-/**
- * How long the consequences of a lost IDC are still withheld once it is back. The time is short if the IDC returned
- * before its own page was due, because the operators then know nothing of the outage.
- */
-const RECOVERY_MS = { paged: NOTIFICATION_LIMITS.operatorsWarningMs, unpaged: 5_000 } as const;
 const SUBJECTS_NAMED = 3;
 
 export class OperatorPages {
@@ -31,9 +15,9 @@ export class OperatorPages {
   due(alerts: readonly Alert[], wallMs: number): ReadonlySet<Alert> {
     const before = this.#caused;
     const isIdcPaged = [...lostIdcsIn(alerts).values()].some(
-      ({ sinceWallMs }) => wallMs - sinceWallMs >= IDC_PAGED_AFTER_MS,
+      ({ sinceWallMs }) => wallMs - sinceWallMs >= PAGE_TIMES.idcLostMs,
     );
-    const untilWallMs = wallMs + (isIdcPaged ? RECOVERY_MS.paged : RECOVERY_MS.unpaged);
+    const untilWallMs = wallMs + (isIdcPaged ? PAGE_TIMES.recoveryMs.paged : PAGE_TIMES.recoveryMs.unpaged);
     this.#caused = new Map();
     for (const { id, causedBy } of alerts) {
       const caused = causedBy === undefined ? before.get(id) : { causedBy, untilWallMs };
@@ -41,7 +25,7 @@ export class OperatorPages {
     }
     const ids = new Set(alerts.map(({ id }) => id));
     const isIdcInDoubt = alerts.some(
-      (alert) => isNamed(alert, 'nodeSilent') && wallMs - alert.sinceWallMs < IDC_JUDGED_MS,
+      (alert) => isNamed(alert, 'nodeSilent') && wallMs - alert.sinceWallMs < PAGE_TIMES.idcJudgedMs,
     );
     // When a lost IDC is back, its servers need a while to catch up. Meanwhile the alerts that the loss had caused are
     // still not sent to the operators.
@@ -71,18 +55,18 @@ function waitMsOf(alert: Alert, isIdcInDoubt: boolean): number {
   if (alert.subject.kind === 'application') return isOnlyForTeam(alert) ? Infinity : 0;
   if (alert.causedBy !== undefined || !isTrouble(alert) || isNamed(alert, 'webhookFails')) return Infinity;
   // Every restart of a server or a node raises some warnings for a moment.
-  if (!isCritical(alert)) return NOTIFICATION_LIMITS.operatorsWarningMs;
-  if (isNamed(alert, 'idcLost')) return IDC_PAGED_AFTER_MS;
+  if (!isCritical(alert)) return PROMISED.warningMs;
+  if (isNamed(alert, 'idcLost')) return PAGE_TIMES.idcLostMs;
   const passesMs = passesByItselfMs(alert);
   if (!mayFollowLostIdc(alert)) return passesMs;
-  const causeKnownMs = isIdcInDoubt ? NODE_SILENT_MS + IDC_JUDGED_MS : NODE_SILENT_MS;
+  const causeKnownMs = isIdcInDoubt ? PAGE_TIMES.causeJudgedMs : PAGE_TIMES.causeSuspectedMs;
   return Math.max(causeKnownMs, passesMs);
 }
 
 /** For how long a healthy group can have this critical alert. */
 function passesByItselfMs(alert: Alert): number {
-  if (isNamed(alert, 'tooFewInSync', 'noRemoteMember')) return SLAVE_FOLLOWS_MS;
-  return isNamed(alert, 'masterBusy') ? BURST_MS : 0;
+  if (isNamed(alert, 'tooFewInSync', 'noRemoteMember')) return PAGE_TIMES.slaveFollowsMs;
+  return isNamed(alert, 'masterBusy') ? PAGE_TIMES.burstMs : 0;
 }
 
 /** One line for each kind of alert that follows from the alert `id`, the most severe first. */

@@ -3,6 +3,7 @@
  * queue of calls and its copy of the alerts, so it needs no request from a leader that may be unable to send one.
  * Several nodes may make the same call. The copies have the same ids, by which a receiver recognises them.
  */
+import { STANDBY_TIMES } from '../alerts/paging-times.ts';
 import { type Alert, isCritical, isNamed } from '../alerts/board.ts';
 import { pageText } from '../alerts/page-text.ts';
 import type { NodeName } from '../primitives/identifiers.ts';
@@ -12,20 +13,8 @@ import type { MetadataState } from '../state/state.ts';
 import { callKey, isPage, nextCalls, noticed, OPERATORS, type WebhookCall } from './notices.ts';
 import { OperatorPages } from './operator-pages.ts';
 
-export const STANDBY_LIMITS = {
-  /** The first follower makes a call that has waited for this time, the second after twice this time, and so on. */
-  turnMs: 4_000,
-  /** A call that raises no critical alert waits this much longer, so that a slow receiver does not get it twice. */
-  notUrgentMs: 16_000,
-  /** A node pages after this time without a majority. An election or a node's restart takes less. */
-  withoutMajorityMs: 10_000,
-  /** A node pages for a critical alert that the leader has not queued after this time. The leader may withhold one for 12 s. */
-  unqueuedMs: 15_000,
-  /** A node that has just caught up cannot know why the leader withholds an alert, and trusts it for this time. */
-  caughtUpMs: 30_000,
-  /** The most pages about unqueued alerts that a node keeps open. */
-  ownPages: 20,
-} as const;
+/** The most pages about unqueued alerts that a node keeps open. */
+const MOST_OWN_PAGES = 20;
 
 type State = Pick<MetadataState, 'applications' | 'silences' | 'notices'>;
 
@@ -53,7 +42,7 @@ const UNQUEUED = { order: 0 } as const;
 function turnMsOf({ leader, nodes: { self, nodes } }: StandbyView): number {
   if (self === leader) return 0;
   const before = nodes.filter(({ node, state }) => node < self && node !== leader && state !== 'silent');
-  return (before.length + 1) * STANDBY_LIMITS.turnMs;
+  return (before.length + 1) * STANDBY_TIMES.turnMs;
 }
 
 /** The ids of the alerts that are open in the operators' replicated queue. */
@@ -138,7 +127,7 @@ export class StandbyPager {
     if (lastIndex === 0) return;
     this.#withoutMajoritySinceMs = Math.min(this.#withoutMajoritySinceMs, now.monotonicMs);
     const forMs = now.monotonicMs - this.#withoutMajoritySinceMs;
-    if (forMs < STANDBY_LIMITS.withoutMajorityMs) return;
+    if (forMs < STANDBY_TIMES.withoutMajorityMs) return;
     const earlier = [...this.#own.values()].filter((page) => isNamed(page, 'noMajority'));
     if (earlier.some(({ cleared }) => cleared === null)) return;
     // While the receiver is down, only the newest of these pages waits for it.
@@ -171,11 +160,11 @@ export class StandbyPager {
     const due = this.#pages.due(view.alerts.filter(isCritical), wallMs);
     const unqueued = [...due].filter(({ id }) => !queued.has(id) && !this.#own.has(id));
     this.#unqueuedMs = new Map(unqueued.map(({ id }) => [id, this.#unqueuedMs.get(id) ?? monotonicMs]));
-    if (monotonicMs - this.#currentSinceMs < STANDBY_LIMITS.caughtUpMs) return;
-    const waitMs = STANDBY_LIMITS.unqueuedMs + turnMsOf(view);
+    if (monotonicMs - this.#currentSinceMs < STANDBY_TIMES.caughtUpMs) return;
+    const waitMs = STANDBY_TIMES.unqueuedMs + turnMsOf(view);
     for (const alert of unqueued) {
       const isOverdue = monotonicMs - (this.#unqueuedMs.get(alert.id) ?? monotonicMs) >= waitMs;
-      if (isOverdue && this.#own.size < STANDBY_LIMITS.ownPages)
+      if (isOverdue && this.#own.size < MOST_OWN_PAGES)
         this.#open(`${alert.id} ${alert.sinceWallMs}`, noticed(OPERATORS, alert));
     }
   }
@@ -192,7 +181,7 @@ export class StandbyPager {
     }
     if (this.#head?.key !== callKey(first)) this.#head = { key: callKey(first), sinceMs: monotonicMs };
     const isUrgent = calls.some(({ event, notice }) => event === 'raised' && isPage(notice));
-    const waitMs = view.gapMs + turnMsOf(view) + (isUrgent ? 0 : STANDBY_LIMITS.notUrgentMs);
+    const waitMs = view.gapMs + turnMsOf(view) + (isUrgent ? 0 : STANDBY_TIMES.notUrgentMs);
     return this.#hasTakenOver || monotonicMs - this.#head.sinceMs >= waitMs ? calls : [];
   }
 }

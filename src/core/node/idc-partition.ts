@@ -3,6 +3,7 @@
  * other critical alert says that the clients of one IDC have lost the masters in the other. The nodes of an IDC stand in
  * for its clients. Followers time the partition too, because it usually moves the leadership.
  */
+import { IDC_TIMES, PAGING_TICK_MS } from '../alerts/paging-times.ts';
 import { type AlertFinding, isNamed } from '../alerts/board.ts';
 import { aboutIdc } from '../alerts/subject.ts';
 import type { Context } from '../leader/context.ts';
@@ -17,9 +18,8 @@ import type { HealthViews } from './lost-idcs.ts';
 import type { NodeHealth } from './node-health.ts';
 import { type Reach, SERVER_KINDS, type ServerKind, serverReach } from './server-reach.ts';
 
-const CHECK_EVERY_MS = 1_000;
 /** A pair's score rises with each check that finds it cut, and falls with each other. So one stray answer clears nothing. */
-const SCORE = { raises: 7, clears: 3 } as const;
+const SCORE = { raises: IDC_TIMES.lineCutMs / PAGING_TICK_MS, clears: 3 } as const;
 const GROUPS_NAMED = 3;
 
 type Pair = readonly [SiteName, SiteName];
@@ -77,7 +77,7 @@ export class IdcPartitionWatch {
   }
 
   tick(now: Instant): void {
-    if (now.monotonicMs - this.#checkedMs < CHECK_EVERY_MS) return;
+    if (now.monotonicMs - this.#checkedMs < PAGING_TICK_MS) return;
     this.#checkedMs = now.monotonicMs;
     const { alerts, state } = this.#context;
     const { nodes } = this.#views.nodeHealth(now);

@@ -2,6 +2,7 @@
  * Raises `idcLost` when neither a node nor a server of an IDC answers, and marks the other alerts that this loss has
  * caused. The alert only informs operators: the death of each master is still confirmed separately.
  */
+import { IDC_TIMES, PAGING_TICK_MS } from '../alerts/paging-times.ts';
 import { type Alert, type AlertFinding, isCritical, isNamed } from '../alerts/board.ts';
 import { causeOf } from '../alerts/consequences.ts';
 import { isOutage } from '../alerts/outages.ts';
@@ -24,9 +25,6 @@ import type { MetadataState } from '../state/state.ts';
 import type { NodeHealth, NodesView } from './node-health.ts';
 import type { GroupFigures, ServerFigures, ServerHealth } from './server-health.ts';
 
-/** The nodes of an IDC must have been silent for this long, so that a short break of its uplink pages nobody. */
-const NODES_SILENT_MS = 3_000;
-const SURVEY_EVERY_MS = 1_000;
 /**
  * The search for lost IDCs (the survey) checks at most this many groups in one tick, because failovers run on the same
  * thread.
@@ -148,7 +146,7 @@ export class LostIdcWatch {
       this.#reported.clear();
     }
     if (!this.#context.leads(now)) return;
-    if (this.#survey === null && now.monotonicMs - this.#surveyedMs >= SURVEY_EVERY_MS) {
+    if (this.#survey === null && now.monotonicMs - this.#surveyedMs >= PAGING_TICK_MS) {
       this.#surveyedMs = now.monotonicMs;
       this.#survey = this.#surveyIdcs();
     }
@@ -190,7 +188,7 @@ export class LostIdcWatch {
       // An evacuated IDC may be shut down on purpose.
       if (kind !== 'idc' || stateOfIdc(state(), idc) === 'drained') continue;
       // An operator may replace the nodes of a lost IDC by nodes elsewhere. Its servers are then still lost.
-      if (nodes.length === 0 ? !this.#isRaised(idc) : silenceMsOf(nodes) < NODES_SILENT_MS) continue;
+      if (nodes.length === 0 ? !this.#isRaised(idc) : silenceMsOf(nodes) < IDC_TIMES.nodesSilentMs) continue;
       const loss = yield* this.#lossOf(idc, silenceMsOf(nodes));
       if (loss !== null) losses.push(loss);
     }
@@ -235,7 +233,7 @@ export class LostIdcWatch {
       // A routes-only broker counts as up until its registration expires. So it shows that its IDC is alive only if it
       // was heard after the IDC's nodes fell silent.
       const servers = brokers.filter(
-        ({ site, heardMsAgo }) => site !== idc || (heardMsAgo ?? Infinity) < nodesSilentMs - SURVEY_EVERY_MS,
+        ({ site, heardMsAgo }) => site !== idc || (heardMsAgo ?? Infinity) < nodesSilentMs - PAGING_TICK_MS,
       );
       yield { key, servers, hasLostRegistration: !brokers.some(({ site }) => site === idc) };
     }

@@ -3,6 +3,7 @@
  * Followers time outages too, so that a change of leader does not delay the alert.
  */
 
+import { OUTAGE_TIMES, PROMISED } from '../alerts/paging-times.ts';
 import { isNamed } from '../alerts/board.ts';
 import { isOutage } from '../alerts/outages.ts';
 import { aboutGroup } from '../alerts/subject.ts';
@@ -16,12 +17,6 @@ import type { Instant } from '../primitives/instant.ts';
 import type { BrokerGroup } from '../state/state.ts';
 import { awaitsFirstProbes } from './watching.ts';
 
-const ALERT_AFTER_MS = 10_000;
-/**
- * `takesNoWrites` is delayed by this time after a change of leader, and after another alert about the outage has
- * cleared. The new leader or the failover may be about to end the outage.
- */
-const GRACE_MS = 2_000;
 const SWEEP_EVERY_MS = 250;
 const GROUPS_AT_ONCE = 25;
 
@@ -45,7 +40,7 @@ export class OutageWatch {
     // A node that is cut off would take its own isolation for an outage of the groups.
     if (!isCurrent || now.monotonicMs - this.#sweptMs < SWEEP_EVERY_MS) return;
     const { groups } = this.#context.state();
-    if (now.monotonicMs - this.#sweptMs > ALERT_AFTER_MS) this.#outages.clear();
+    if (now.monotonicMs - this.#sweptMs > PROMISED.outageMs) this.#outages.clear();
     this.#sweptMs = now.monotonicMs;
     for (const group of this.#sweep.next(groups, GROUPS_AT_ONCE))
       if (!awaitsFirstProbes(this.#context, group, now)) this.#check(group, now);
@@ -71,15 +66,15 @@ export class OutageWatch {
     const message = outageOf(context, group, now);
     const raised = context.alerts.about(subject).filter(isOutage);
     const isExplained = raised.some((alert) => !isNamed(alert, 'takesNoWrites'));
-    const mostMs = isExplained ? ALERT_AFTER_MS - GRACE_MS : ALERT_AFTER_MS;
+    const mostMs = isExplained ? PROMISED.outageMs - OUTAGE_TIMES.graceMs : PROMISED.outageMs;
     const forMs = this.#measure(group.key, message !== null, mostMs, now);
     // A shortage or a failing disk makes the master refuse writes too. Those refusals must not page once it has ended.
     if (isExplained || message !== null) progress.otherRefusals.end();
     if (!context.leads(now)) return;
     const refusing = isExplained ? null : refusingMasterText(group, progress);
-    const isDue = forMs >= ALERT_AFTER_MS && now.monotonicMs - context.leadingSinceMs >= GRACE_MS;
+    const isDue = forMs >= PROMISED.outageMs && now.monotonicMs - context.leadingSinceMs >= OUTAGE_TIMES.graceMs;
     if (refusing !== null) context.alerts.raise('takesNoWrites', subject, refusing, now);
-    else if (isExplained || (message === null && forMs <= ALERT_AFTER_MS - GRACE_MS))
+    else if (isExplained || (message === null && forMs <= PROMISED.outageMs - OUTAGE_TIMES.graceMs))
       context.alerts.clear('takesNoWrites', subject);
     else if (message !== null && (isDue || raised.length > 0))
       context.alerts.raise('takesNoWrites', subject, message, now);

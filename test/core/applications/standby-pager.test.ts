@@ -1,10 +1,11 @@
 /** Three nodes share one replicated queue. The tests check what the operators' receiver gets, and from whom. */
+import { STANDBY_TIMES } from '../../../src/core/alerts/paging-times.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Alert } from '../../../src/core/alerts/board.ts';
 import { aboutGroup } from '../../../src/core/alerts/subject.ts';
 import { callKey, NoticeWatch, nextCalls, OPERATORS } from '../../../src/core/applications/notices.ts';
-import { STANDBY_LIMITS, StandbyPager } from '../../../src/core/applications/standby-pager.ts';
+import { StandbyPager } from '../../../src/core/applications/standby-pager.ts';
 import { nodeName, parseGroupKey } from '../../../src/core/primitives/identifiers.ts';
 import { NOTIFICATION_LIMITS } from '../../../src/core/state/applications/notifications.ts';
 import { alertOf } from '../../support/alerts.ts';
@@ -99,7 +100,7 @@ test('the first node of a new tier pages nobody while it waits for the others', 
 
 test('a critical alert that the leader does not queue is paged and cleared all the same', () => {
   const tier = new PagedTier();
-  tier.run(STANDBY_LIMITS.caughtUpMs / 1_000);
+  tier.run(STANDBY_TIMES.caughtUpMs / 1_000);
   tier.leaderQueues = false;
   tier.reachReceiver = ['b', 'w'];
   tier.alerts = [full];

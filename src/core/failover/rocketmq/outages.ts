@@ -4,6 +4,7 @@
  * A master that looks well here but refuses sends is found by the worker's probe messages (`masterRefuses`).
  */
 
+import { OUTAGE_TIMES, PROMISED } from '../../alerts/paging-times.ts';
 import { type Alert, type AlertFinding, isCritical, isNamed } from '../../alerts/board.ts';
 import { aboutBrokerSet } from '../../alerts/subject.ts';
 import { commandLine, shellWord } from '../../primitives/command-line.ts';
@@ -27,12 +28,6 @@ import { acceptLoss } from './records.ts';
 import { refusalText } from './route-alerts.ts';
 import type { SetContext } from './set-context.ts';
 
-const OUTAGE_MS = 10_000;
-/**
- * An outage is over when the master confirms a message, or when no obstacle to writes was seen for this long. The wait
- * is needed because one obstacle often follows another, and the second shows only in the next heartbeats.
- */
-const CALM_MS = 3_000;
 const ACCEPTS_NO_CONNECTION = 'accepts no new connection from any node';
 
 /**
@@ -123,12 +118,12 @@ export class SetOutages {
       if (outage === null) continue;
       const subject = aboutBrokerSet(key);
       // If the alert is already raised, for example by the previous leader, it stays raised without another wait of
-      // `OUTAGE_MS`.
-      if (outage.seenMs - outage.sinceMs < OUTAGE_MS && alerts.find('takesNoWrites', subject) === null)
+      // `PROMISED.outageMs`.
+      if (outage.seenMs - outage.sinceMs < PROMISED.outageMs && alerts.find('takesNoWrites', subject) === null)
         continue;
       if (alerts.about(subject).some(explainsOutage)) watch.explainedMs = now.monotonicMs;
       // Writes resume a moment after the other critical alert has cleared. That moment must not raise a second alert.
-      if (outage.seenMs - (watch.explainedMs ?? -Infinity) < CALM_MS) continue;
+      if (outage.seenMs - (watch.explainedMs ?? -Infinity) < OUTAGE_TIMES.calmMs) continue;
       const message = `Broker set ${name} takes no writes: ${outage.obstacle}`;
       findings.push({ name: 'takesNoWrites', subject, message });
     }
@@ -155,7 +150,7 @@ export class SetOutages {
     const nowMs = now.monotonicMs;
     if (obstacle !== null)
       watch.outage = { sinceMs: watch.outage?.sinceMs ?? closure?.sinceMs ?? nowMs, seenMs: nowMs, obstacle };
-    else if (hasConfirmed || nowMs - (watch.outage?.seenMs ?? 0) >= CALM_MS) watch.outage = null;
+    else if (hasConfirmed || nowMs - (watch.outage?.seenMs ?? 0) >= OUTAGE_TIMES.calmMs) watch.outage = null;
   }
 
   /** Finds a master that serves only the clients which are connected already. */

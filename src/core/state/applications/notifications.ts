@@ -22,8 +22,6 @@ export const NOTIFICATION_LIMITS = {
   messageCharacters: 1_000,
   /** The most raised and cleared alerts that one chat message stands for. */
   callsPerMessage: 100,
-  /** The operators' webhook hears of a warning once it has lasted this long. */
-  operatorsWarningMs: 30_000,
 } as const;
 
 /** A silence covers the alerts of one application that match all of its optional fields. */

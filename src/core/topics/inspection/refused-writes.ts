@@ -2,18 +2,14 @@
  * Detects from failed probe messages that a master refuses the writes of every producer. Neither a broker's heartbeats
  * nor a Redis server's `INFO` show this condition.
  */
+import { OUTAGE_TIMES } from '../../alerts/paging-times.ts';
 import type { GroupRecord, Judging } from './group-record.ts';
 
-/**
- * How long a master has to refuse probes before `masterRefuses` is raised. This is three probes in a row at the default
- * period, and longer than a planned move closes a master.
- */
-const REFUSING_MS = 8_000;
 /**
  * How long a Redis master has to leave probe writes unanswered before `masterRefuses` is raised. This is only two
  * probes in a row: each takes its whole timeout, so a third would delay the alert beyond the promised 20 s.
  */
-const HOLDING_MS = 4_000;
+const HOLDING_MS = OUTAGE_TIMES.refusingMs / 2;
 
 /** The phrase that a probe's error contains if the writes of a Redis master are paused. */
 export const HOLDS_WRITES = 'answers reads, but no write';
@@ -57,13 +53,13 @@ const REFUSALS: readonly { readonly remark: RegExp; readonly remedy: string }[] 
  * accepted no probe from any IDC. Otherwise returns null.
  */
 export function lastingRefusal(record: GroupRecord, isRaised: boolean, judging: Judging): string | null {
-  if (record.hasSucceededSince(judging.nowMs - REFUSING_MS)) return null;
+  if (record.hasSucceededSince(judging.nowMs - OUTAGE_TIMES.refusingMs)) return null;
   for (const idc of judging.idcs.keys()) {
     const held = record.lastingError(idc, isRaised ? 0 : HOLDING_MS, judging);
     // In a burst, one probe may wait for the slaves, and the next may run out of time just as it writes.
     if (held?.includes(HOLDS_WRITES) === true && (isRaised || record.repeatsItsError(idc)))
       return `${held} If somebody has paused the master with CLIENT PAUSE, send it CLIENT UNPAUSE.`;
-    const error = record.lastingError(idc, isRaised ? 0 : REFUSING_MS, judging);
+    const error = record.lastingError(idc, isRaised ? 0 : OUTAGE_TIMES.refusingMs, judging);
     const known = REFUSALS.find(({ remark }) => remark.test(error ?? ''));
     if (known !== undefined) return `${error} ${known.remedy}`;
   }
