@@ -193,6 +193,14 @@ export const ALERTS = {
     remedy: 'Delete keys, or raise the limit with `pollux group align GROUP --set maxmemory=BYTES`.',
     page: 'guides/change-servers.md#settings',
   },
+  someRequestsRefused: {
+    severity: 'warning',
+    subjects: ['group'],
+    meaning: 'The master keeps refusing some writes or connections, but too few for an outage',
+    remedy:
+      'Raise the limit that the alert names, or find the client that exceeds it. A full master that still takes deletions may be refusing every write of a rare client.',
+    page: 'reference/probing.md#when-a-group-counts-as-taking-no-writes',
+  },
   takesNoWrites: {
     severity: 'critical',
     stopsWrites: true,

@@ -24,9 +24,9 @@ export class MasterProgress {
     this.offset = report.offset;
     this.acknowledgements.note(sample);
     // Replication pings move the offset too, but only writes move the count of changes.
-    const accepted = report.disk?.unsavedChanges ?? report.offset;
-    this.outOfMemory.note({ refused: report.outOfMemoryErrors ?? 0, accepted }, answeredMs);
-    this.otherRefusals.note({ refused: report.refusedWrites ?? 0, accepted }, answeredMs);
+    const accepted = report.disk?.unsavedChanges ?? Number(report.offset);
+    this.outOfMemory.note({ refused: report.outOfMemoryErrors, accepted }, answeredMs);
+    this.otherRefusals.note({ refused: report.refusedWrites, accepted }, answeredMs);
     if (report.connections !== undefined) this.rejectedConnections.note(report.connections, answeredMs);
   }
 

@@ -1,5 +1,6 @@
 /**
- * Raises `takesNoWrites` for a group whose outage lasts, unless another critical alert explains it, and `masterFull`.
+ * Raises `takesNoWrites` for a group whose outage lasts, unless another critical alert explains it. Also raises
+ * `masterFull` and `someRequestsRefused`, which follow from the master's counters.
  * Followers time outages too, so that a change of leader does not delay the alert.
  */
 
@@ -9,7 +10,7 @@ import { isOutage } from '../alerts/outages.ts';
 import { aboutGroup } from '../alerts/subject.ts';
 import { outageOf } from '../failover/redis/detection/outage.ts';
 import { progressOf, recordProgress } from '../failover/redis/detection/progress.ts';
-import { fullMasterText, refusingMasterText } from '../failover/redis/detection/refusing-master.ts';
+import { fullMasterText, refusingMasterText, trickleText } from '../failover/redis/detection/refusing-master.ts';
 import type { Context } from '../leader/context.ts';
 import { GroupSweep } from '../leader/rules.ts';
 import type { GroupKey } from '../primitives/identifiers.ts';
@@ -72,6 +73,8 @@ export class OutageWatch {
     if (isExplained || message !== null) progress.otherRefusals.end();
     if (!context.leads(now)) return;
     const refusing = isExplained ? null : refusingMasterText(group, progress);
+    const isOut = raised.length > 0 || refusing !== null;
+    context.alerts.set('someRequestsRefused', subject, isOut ? null : trickleText(group, progress), now);
     const isDue = forMs >= PROMISED.outageMs && now.monotonicMs - context.leadingSinceMs >= OUTAGE_TIMES.graceMs;
     if (refusing !== null) context.alerts.raise('takesNoWrites', subject, refusing, now);
     else if (isExplained || (message === null && forMs <= PROMISED.outageMs - OUTAGE_TIMES.graceMs))

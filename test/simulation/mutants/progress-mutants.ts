@@ -19,6 +19,13 @@ export const PROGRESS_MUTANTS: readonly Mutant[] = [
     replace: 'command.push()',
   },
   {
+    name: 'take-a-few-refusals-for-an-outage',
+    profile: 'outages',
+    file: 'src/core/detection/refusal-streak.ts',
+    find: 'refused / (refused + accepted) >= FAILING_SHARE',
+    replace: 'true',
+  },
+  {
     name: 'let-a-lagging-slave-rejoin-at-once',
     profile: 'outages',
     file: SYNC_SET_CHANGE,

@@ -3,6 +3,7 @@
  * `oracles/alerts.ts` judges what it says. Where a procedure is stalled, the operator takes the way out that its alert
  * names, while the fault is still there.
  */
+import { orderByHand } from '../brokers/by-hand.ts';
 import { z } from 'zod';
 import type { Alert } from '../../../src/core/alerts/board.ts';
 import { must } from '../../../src/core/primitives/assert.ts';
@@ -38,6 +39,7 @@ const WAY_OUT_WORKS_MS = 15_000;
 const DEGRADED_WITHIN_MS = 22_000;
 /** This allows for a change of leader in the middle of the failover. */
 const REPLACED_WITHIN_MS = 4_000;
+const LARGE_VALUE = { text: 'x'.repeat(500), count: 6, everyMs: [3_000, 5_000, 7_000] } as const;
 
 const groupOf = ({ tier }: Life) => must(tier.groups[0], 'a plan has a group');
 const committedOf = (life: Life) => must(life.committed.of(groupOf(life).key), 'it is declared').now;
@@ -182,6 +184,31 @@ async function disableServers(life: Life, dice: Dice): Promise<void> {
   for (const server of servers) server.trouble = null;
 }
 
+/**
+ * The master's memory is nearly full: it refuses one client's large values, and accepts the applications' small ones.
+ * In half of the runs it then fills up, and refuses those too.
+ */
+async function fillMaster(life: Life, dice: Dice): Promise<void> {
+  const { world, tier } = life;
+  const { byReplica } = groupOf(life);
+  const master = must(byReplica.get(must(committedOf(life).master, 'a master')), 'a server of the group');
+  const everyMs = dice.pick(LARGE_VALUE.everyMs);
+  master.roomBytes = LARGE_VALUE.text.length - 1;
+  for (let refusals = 0; refusals < LARGE_VALUE.count; refusals += 1) {
+    orderByHand(tier, master, ['SET', 'large', LARGE_VALUE.text]);
+    await world.run(everyMs);
+    demand(pagerOf(life).open.size === 0, 'a few refusals page nobody', () => life.describe(groupOf(life)));
+  }
+  const isWarned = alertsOf(life).some(({ name }) => name === 'someRequestsRefused');
+  demand(isWarned, 'refusals that keep coming raise a warning', () => life.describe(groupOf(life)));
+  world.count('tricklesAlerted');
+  if (dice.chance(0.5)) {
+    master.roomBytes = 0;
+    await world.run(FAULTS_MS - 4_000);
+  }
+  master.roomBytes = Number.POSITIVE_INFINITY;
+}
+
 const EPISODES = {
   lastingFaults: liveThroughFaults,
   greyFault: liveThroughFaults,
@@ -194,6 +221,7 @@ const EPISODES = {
   stallMove,
   stallReturn,
   disableServers,
+  fillMaster,
 } satisfies Record<string, (life: Life, dice: Dice) => Promise<void>>;
 
 type Episode = keyof typeof EPISODES;
@@ -284,6 +312,7 @@ export const outages: Profile = {
     pagesOfOthers: 0.05,
     stallsAlerted: 0.01,
     lostIdcsPaged: 0.03,
+    tricklesAlerted: 0.02,
     waysOutTaken: 0.02,
     replacedBehindNarrowLine: 0.01,
     narrowLine: 0.1,

@@ -109,7 +109,7 @@ const statsLines = ({ connections }: ServerProcess): Lines => [
 ];
 
 const errorLines = ({ refusals }: ServerProcess): Lines =>
-  ['MISCONF', 'NOREPLICAS']
+  ['MISCONF', 'NOREPLICAS', 'OOM']
     .filter((code) => refusals.has(code))
     .map((code) => `errorstat_${code}:count=${refusals.get(code)}`);
 

@@ -74,6 +74,8 @@ export class ModelServer {
   dropsConnects = false;
   /** Why it answers with errors. */
   trouble: 'cannotSave' | 'script' | 'scriptThatWrote' | null = null;
+  /** Its memory has room for values up to this length. It refuses a longer one as Redis does at `maxmemory`. */
+  roomBytes = Number.POSITIVE_INFINITY;
   #stopped = false;
   #waiting: (() => void)[] = [];
   #saved: Saved | null = null;

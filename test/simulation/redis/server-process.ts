@@ -287,7 +287,9 @@ export class ServerProcess {
     if (this.loading && facts?.whileLoading !== true) {
       return new ErrorReply('LOADING Redis is loading the dataset in memory');
     }
-    const { trouble } = this.host;
+    const { trouble, roomBytes } = this.host;
+    if (name === 'set' && (command[2]?.length ?? 0) > roomBytes)
+      return new ErrorReply("OOM command not allowed when used memory > 'maxmemory'.");
     if (trouble === 'cannotSave' && (name === 'ping' || facts?.isWrite === true))
       return new ErrorReply('MISCONF Redis is configured to save RDB snapshots');
     if (

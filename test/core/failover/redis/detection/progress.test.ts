@@ -187,3 +187,26 @@ test('the writes that a shortage has made the master refuse cause no second page
   run(8_000);
   assert.deepEqual([...pages], ['shortage']);
 });
+
+/** A step in which the master accepts 100 writes and connections. Each `every`-th step also has `count` refusals. */
+function mixedStep({ servers, refuse }: ReturnType<typeof busyGroup>, counter: (typeof REFUSALS)[number][0], every: number, count = 1) {
+  let steps = 0;
+  return (): void => {
+    for (let nth = 0; nth < 100; nth += 1) refuse('accepted')();
+    for (let nth = 0; nth < 100; nth += 1) servers.write();
+    if (steps % every === 0) for (let nth = 0; nth < count; nth += 1) refuse(counter)();
+    steps += 1;
+  };
+}
+
+for (const [counter] of REFUSALS)
+  test(`a few ${counter} among many accepted requests are one warning, which ends after them`, () => {
+    const group = busyGroup();
+    const { tier, alerts, pages, run } = group;
+    run(30_000, mixedStep(group, counter, 20));
+    assert.match(alerts()[0]?.message ?? '', /^Some requests to main\/orders keep failing: .* 6 \w+ in 25/);
+    run(60_000);
+    assert.deepEqual([alerts(), [...pages]], [[], []]);
+    const events = tier.tier.alertEvents.filter((event) => event.includes(tier.leader));
+    assert.equal(events.filter((event) => event.includes('someRequestsRefused')).length, 2);
+  });
