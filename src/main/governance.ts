@@ -1,5 +1,6 @@
 /** Wires the governance worker to its node. */
 
+import { resolve } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { isMoveAsk, type RocketmqPort } from '../core/leader/rocketmq-port.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
@@ -12,6 +13,7 @@ import { Governance } from '../worker/node-side/governance.ts';
 import type { Configuration } from './config.ts';
 import type { NodeAlerts } from './node-alerts.ts';
 import type { SecretReader } from './operator-token.ts';
+import { PageFile } from './page-file.ts';
 import { clusterAccessOf } from './rocketmq-access.ts';
 import { kafkaLoginsOf, redisSettingsOf, webhookSettingsOf } from './settings.ts';
 
@@ -61,6 +63,7 @@ export function openGovernance(
     tellsOperators,
     hasRedisTls,
     nodeAlerts: alerts.list,
+    pageStore: new PageFile(resolve(configuration.directory, configuration.dataDirectory), logger),
     spawn: () =>
       new Worker(new URL('./governance-worker.js', import.meta.url), { workerData, resourceLimits }),
     isConnected: (node) => transport.peers().get(node)?.connected ?? false,

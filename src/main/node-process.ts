@@ -262,7 +262,7 @@ async function openNode(
     stop: async (gracefully) => {
       taking.cancel();
       untie();
-      if (gracefully) await handOver(runtime);
+      if (gracefully) await Promise.all([handOver(runtime), governance.beforeStop()]);
       measuring.stop();
       await closeAll(runtime, [...listeners.all, ...drivers.values(), rocketmq, transport, log, ...chores]);
     },

@@ -1,11 +1,13 @@
 /** What the operators' receiver gets from real nodes when the leader's call fails, and when no leader is left. */
 import assert from 'node:assert/strict';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { eventually } from '../support/eventually.ts';
 import { prepareGround } from '../support/ground.ts';
 import { startReceiver } from '../support/webhook-receiver.ts';
 
-test("a follower repeats the leader's unanswered page, and the last node pages by itself", async (t) => {
+test("a follower repeats the leader's unanswered page, and the last node resolves its own page after a restart", async (t) => {
   const receiver = await startReceiver();
   t.after(receiver.close);
   process.env['OPERATORS_WEBHOOK'] = receiver.url;
@@ -37,7 +39,11 @@ test("a follower repeats the leader's unanswered page, and the last node pages b
     () => callsOf('noMajority', 'alert.raised')[0] ?? null,
   );
   for (const { data } of [copy, page]) t.diagnostic(String(data['message']));
-  await others[0]?.start();
+  await eventually('the node has saved its page', async () =>
+    (await readFile(join(leader.dataDirectory, 'open-pages.json'), 'utf8')).includes('noMajority'),
+  );
+  await leader.kill();
+  await Promise.all([leader.start(), others[0]?.start()]);
   await eventually('that page is cleared', () =>
     callsOf('noMajority', 'alert.cleared').some(({ data }) => data['id'] === page.data['id']),
   );

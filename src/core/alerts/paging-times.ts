@@ -63,6 +63,8 @@ const LONGEST_HOLD_MS = NOTICED_MS + PROMISED.alertedWithinMs;
 export const PAGE_TIMES = {
   /** A page keeps its first text. So `idcLost` waits until the failovers have ended, or are known to be blocked. */
   idcLostMs: PROMISED.pagedWithinMs,
+  /** A node that reaches the receiver again holds `idcLost` back for this time, in which it would meet a successor. */
+  reconnectedMs: PROMISED.pagedWithinMs,
   /** An alert that a lost IDC could explain waits until the IDC's node would count as silent. */
   causeSuspectedMs: NOTICED_MS,
   /** If the IDC of a silent node is lost, `idcLost` is raised within this time. */

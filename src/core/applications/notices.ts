@@ -36,6 +36,8 @@ export type NotificationViews = {
 export type WebhookCall = {
   readonly event: 'raised' | 'cleared';
   readonly notice: Notice;
+  /** The tier that has opened the page, if the call is not from the replicated queue. It may be a replaced one. */
+  readonly tierId?: string;
   /**
    * Lines for a chat message that list the alerts which this alert has caused, as of the time of the call. Those alerts
    * get no webhook calls of their own.

@@ -8,15 +8,15 @@ import { type Alert, isCritical, isNamed } from '../alerts/board.ts';
 import { pageText } from '../alerts/page-text.ts';
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
-import type { Notice, NoticedAlert } from '../state/applications/notifications.ts';
 import type { MetadataState } from '../state/state.ts';
 import { callKey, isPage, nextCalls, noticed, OPERATORS, type WebhookCall } from './notices.ts';
+import { isolationPageId, type OwnPage, OwnPages, type PageRecord, type PagingState, queuedNotices, REPLACEMENT_PAGE_ID, tierPage } from './own-pages.ts';
 import { OperatorPages } from './operator-pages.ts';
 
 /** The most pages about unqueued alerts that a node keeps open. */
-const MOST_OWN_PAGES = 20;
+const MOST_UNQUEUED_PAGES = 20;
 
-type State = Pick<MetadataState, 'applications' | 'silences' | 'notices'>;
+type State = PagingState & Pick<MetadataState, 'applications' | 'silences'>;
 
 export type StandbyView = {
   readonly state: State;
@@ -33,10 +33,9 @@ export type StandbyView = {
   readonly nodeAlerts: readonly Pick<Alert, 'name' | 'message'>[];
   /** The least time between two calls that the receiver's rate limit allows. */
   readonly gapMs: number;
+  /** A chat has no incidents, so it is not told of the end of a page that it may never have got. */
+  readonly isChat: boolean;
 };
-
-/** The `order` of a call matters only in the replicated queue. */
-const UNQUEUED = { order: 0 } as const;
 
 /** How long this node leaves a call to the leader, and to the running followers whose names come before its own. */
 function turnMsOf({ leader, nodes: { self, nodes } }: StandbyView): number {
@@ -45,18 +44,15 @@ function turnMsOf({ leader, nodes: { self, nodes } }: StandbyView): number {
   return (before.length + 1) * STANDBY_TIMES.turnMs;
 }
 
-/** The ids of the alerts that are open in the operators' replicated queue. */
-function queuedAlertIds({ notices }: State): Set<string> {
-  const open = [...notices.values()].filter(
-    ({ application, cleared }) => application === OPERATORS && cleared === null,
-  );
-  return new Set(open.map(({ alertId }) => alertId));
-}
+/** The names of the nodes that this node hears, and its own. */
+const heardNodes = ({ nodes: { self, nodes } }: StandbyView): NodeName[] => [
+  self,
+  ...nodes.flatMap(({ node, state }) => (node === self || state === 'silent' ? [] : node)),
+];
 
 export class StandbyPager {
   readonly #pages = new OperatorPages();
-  /** The pages that are not in the replicated queue, by their alert's id. They live only in this node's memory. */
-  readonly #own = new Map<string, Notice>();
+  readonly #own: OwnPages;
   /** Since when each critical alert has been due without a notice in the queue. */
   #unqueuedMs = new Map<string, number>();
   /** The first call of the replicated queue, and since when it has been the first. */
@@ -65,108 +61,149 @@ export class StandbyPager {
   #hasTakenOver = false;
   #currentSinceMs = Infinity;
   #withoutMajoritySinceMs = Infinity;
+  #isStopping = false;
+
+  /** `saved` is the last {@link record} of this node's previous process. */
+  constructor(saved: PageRecord | null) {
+    this.#own = new OwnPages(saved);
+  }
+
+  record(): PageRecord {
+    return this.#own.record();
+  }
 
   /** Returns the calls that this node is to make now, in order. It is called about once a second. */
   calls(view: StandbyView, now: Instant): WebhookCall[] {
     const isolation = view.nodeAlerts.find((alert) =>
       isNamed(alert, 'noMajority', 'noLeader', 'nodeStalled'),
     );
-    const isCurrent = view.isCurrent && isolation === undefined;
-    this.#currentSinceMs = isCurrent ? Math.min(this.#currentSinceMs, now.monotonicMs) : Infinity;
-    if (isolation !== undefined) this.#pageForIsolation(pageText(isolation, undefined), view.lastIndex, now);
     const replaced = view.nodeAlerts.find((alert) => isNamed(alert, 'tierReplaced'));
-    if (replaced !== undefined) this.#pageForReplacement(pageText(replaced, undefined), now);
+    const isCurrent = view.isCurrent && isolation === undefined && replaced === undefined;
+    this.#currentSinceMs = isCurrent ? Math.min(this.#currentSinceMs, now.monotonicMs) : Infinity;
+    if (replaced !== undefined) this.#pageForReplacement(pageText(replaced, undefined), view, now);
+    else if (isolation !== undefined) this.#pageForIsolation(isolation, view, now);
     if (isCurrent) {
       this.#withoutMajoritySinceMs = Infinity;
+      this.#own.follow(view.state, view.nodes.self, now.wallMs);
       this.#reviewOwnPages(view, now);
+      this.#pageForUnqueued(view, now);
     }
-    const own = [...this.#own.values()].flatMap((notice) =>
-      (['raised', 'cleared'] as const).flatMap((event) => (notice[event] === null ? [] : { event, notice })),
-    );
     // A node whose state is out of date would repeat calls that were delivered long ago.
-    return isCurrent ? [...own, ...this.#overdueCalls(view, now)] : own;
+    const overdue = isCurrent ? this.#overdueCalls(view, now) : [];
+    // A receiver may refuse to resolve a page that it does not know. That must hold up no other call.
+    const own = this.#own.calls();
+    const onlyResolves = ({ notice }: WebhookCall): boolean => notice.raised === null;
+    return [...own.filter((call) => !onlyResolves(call)), ...overdue, ...own.filter(onlyResolves)];
   }
 
   /** Notes that the receiver has accepted these calls from this node. */
   delivered(calls: readonly WebhookCall[], state: State, { wallMs }: Instant): void {
-    for (const { event, notice } of calls) {
-      const own = this.#own.get(notice.alertId);
-      if (own?.id === notice.id) {
-        if (event === 'cleared') this.#own.delete(notice.alertId);
-        else this.#own.set(notice.alertId, { ...own, raised: null });
-      } else if (state.notices.has(notice.id)) {
+    for (const call of calls) {
+      const { event, notice } = call;
+      if (this.#own.delivered(call)) continue;
+      if (state.notices.has(notice.id)) {
         this.#hasTakenOver = true;
-      } else if (event === 'raised' && own === undefined && !queuedAlertIds(state).has(notice.alertId)) {
+        if (event === 'raised') this.#own.deliveredQueued(notice);
+      } else if (event === 'raised' && !this.#hasPage(notice.alertId) && !queuedNotices(state).has(notice.alertId)) {
         // Another node has cleared the alert while this copy was under way, and the copy may have reopened the incident.
-        this.#own.set(notice.alertId, { ...notice, raised: null, cleared: { ...UNQUEUED, wallMs } });
+        this.#own.resolveOnly('leftOpen', call.tierId ?? state.tierId, notice, wallMs);
       }
     }
   }
 
-  #open(id: string, alert: NoticedAlert): void {
-    this.#own.set(alert.alertId, { ...alert, id, raised: UNQUEUED, cleared: null });
+  /**
+   * Called before the node's process ends. The last node of a replaced tier resolves that tier's page, because it is not
+   * meant to run again. Returns whether that call is waiting.
+   */
+  stop(view: StandbyView, { wallMs }: Instant): boolean {
+    this.#isStopping = true;
+    const page = this.#own.list().find(({ kind, notice }) => kind === 'ofNode' && isNamed(notice, 'tierReplaced'));
+    if (page === undefined || heardNodes(view).length > 1) return false;
+    this.#own.resolve(page, wallMs);
+    return true;
   }
 
-  /** All nodes of a replaced tier send the same id. Nothing clears this page, because the node never serves again. */
-  #pageForReplacement(message: string, { wallMs }: Instant): void {
-    const alertId = 'tierReplaced/tier';
-    if (this.#own.has(alertId)) return;
-    this.#open(alertId, {
-      application: OPERATORS,
-      alertId,
-      name: 'tierReplaced',
-      severity: 'critical',
-      subject: {},
-      message,
-      sinceWallMs: wallMs,
-    });
+  #hasPage(alertId: string): boolean {
+    return this.#own.list().some(({ notice }) => notice.alertId === alertId);
   }
 
-  #pageForIsolation(message: string, lastIndex: number, now: Instant): void {
+  #hasOpenPage(name: 'noMajority' | 'tierReplaced'): boolean {
+    return this.#own.list().some(({ notice }) => isNamed(notice, name) && notice.cleared === null);
+  }
+
+  /** The nodes of a replaced tier resolve its pages, because its successor does not know them, and open one together. */
+  #pageForReplacement(message: string, { state }: StandbyView, { wallMs }: Instant): void {
+    this.#own.endTier(({ notice }) => !isNamed(notice, 'tierReplaced'), wallMs);
+    if (this.#isStopping || this.#hasOpenPage('tierReplaced')) return;
+    const page = tierPage(REPLACEMENT_PAGE_ID, message, wallMs);
+    this.#own.open('ofNode', state.tierId, `${page.alertId} ${wallMs}`, page);
+  }
+
+  #pageForIsolation(isolation: Pick<Alert, 'name' | 'message'>, view: StandbyView, now: Instant): void {
     // The first node of a new tier waits for the others, and has no majority to lose.
-    if (lastIndex === 0) return;
+    if (view.lastIndex === 0) return;
     this.#withoutMajoritySinceMs = Math.min(this.#withoutMajoritySinceMs, now.monotonicMs);
     const forMs = now.monotonicMs - this.#withoutMajoritySinceMs;
-    if (forMs < STANDBY_TIMES.withoutMajorityMs) return;
-    const earlier = [...this.#own.values()].filter((page) => isNamed(page, 'noMajority'));
-    if (earlier.some(({ cleared }) => cleared === null)) return;
-    // While the receiver is down, only the newest of these pages waits for it.
-    for (const { alertId, raised } of earlier) if (raised !== null) this.#own.delete(alertId);
-    // Nodes that lose the majority together have the same log, so they send the same id. A later loss has another id,
-    // and is not taken for a copy of a page that is still open.
-    const alertId = `noMajority/tier/entry-${lastIndex}`;
-    this.#open(alertId, {
-      application: OPERATORS,
-      alertId,
-      name: 'noMajority',
-      severity: 'critical',
-      subject: {},
-      message,
-      sinceWallMs: Math.round(now.wallMs - forMs),
-    });
+    if (forMs < STANDBY_TIMES.withoutMajorityMs || this.#hasOpenPage('noMajority')) return;
+    // A stalled node does not know whom it hears.
+    const [first = view.nodes.self] = isNamed(isolation, 'nodeStalled') ? [] : heardNodes(view).sort();
+    const page = tierPage(isolationPageId(first), pageText(isolation, undefined), Math.round(now.wallMs - forMs));
+    // Nodes that lose the majority together have the same log. A later loss has a longer one, and is not taken for a copy.
+    this.#own.open('ofNode', view.state.tierId, `${page.alertId} ${view.lastIndex}`, page);
+  }
+
+  /** Resolves this node's pages whose cause is gone, and forgets those that are the replicated queue's again. */
+  #reviewOwnPages(view: StandbyView, now: Instant): void {
+    const queued = queuedNotices(view.state);
+    for (const page of this.#own.list()) {
+      const { alertId, raised } = page.notice;
+      switch (page.kind) {
+        case 'ofNode':
+          this.#own.resolve(page, now.wallMs);
+          break;
+        case 'unqueued':
+          if (queued.has(alertId)) this.#own.forget(page);
+          else if (this.#hasEnded(page, view, now)) this.#own.resolve(page, now.wallMs);
+          break;
+        case 'reopened':
+          if (!queued.has(alertId)) this.#own.resolveOnly('leftOpen', page.tierId, page.notice, now.wallMs);
+          else if (raised === null) this.#own.forget(page);
+          break;
+        case 'leftOpen':
+          if (queued.has(alertId) && page.tierId === view.state.tierId) this.#own.forget(page);
+          break;
+        case 'guessed':
+          if (view.isChat) this.#own.forget(page);
+          break;
+      }
+    }
+  }
+
+  /** After a restart of all nodes, the leader needs a while to raise an alert again. */
+  #hasEnded({ notice }: OwnPage, { alerts }: StandbyView, now: Instant): boolean {
+    return this.#isCaughtUp(now) && !alerts.some(({ id }) => id === notice.alertId);
+  }
+
+  #isCaughtUp({ monotonicMs }: Instant): boolean {
+    return monotonicMs - this.#currentSinceMs >= STANDBY_TIMES.caughtUpMs;
   }
 
   /**
-   * Clears this node's pages whose alert has ended, and opens one for each critical alert that the leader fails to
-   * queue. That happens if the leader's worker has stopped, or if the replicated state is full.
+   * Opens a page for each critical alert that the leader fails to queue. That happens if the leader's worker has stopped,
+   * or if the replicated state is full.
    */
-  #reviewOwnPages(view: StandbyView, { monotonicMs, wallMs }: Instant): void {
-    const queued = queuedAlertIds(view.state);
-    for (const [alertId, page] of this.#own) {
-      if (queued.has(alertId)) this.#own.delete(alertId);
-      else if (page.cleared === null && !view.alerts.some(({ id }) => id === alertId))
-        this.#own.set(alertId, { ...page, cleared: { ...UNQUEUED, wallMs } });
-    }
+  #pageForUnqueued(view: StandbyView, now: Instant): void {
+    const { monotonicMs, wallMs } = now;
+    const queued = queuedNotices(view.state);
     const due = this.#pages.due(view.alerts.filter(isCritical), wallMs);
-    const unqueued = [...due].filter(({ id }) => !queued.has(id) && !this.#own.has(id));
+    const unqueued = [...due].filter(({ id }) => !queued.has(id) && !this.#hasPage(id));
     this.#unqueuedMs = new Map(unqueued.map(({ id }) => [id, this.#unqueuedMs.get(id) ?? monotonicMs]));
-    if (monotonicMs - this.#currentSinceMs < STANDBY_TIMES.caughtUpMs) return;
+    if (!this.#isCaughtUp(now)) return;
     const waitMs = STANDBY_TIMES.unqueuedMs + turnMsOf(view);
-    for (const alert of unqueued) {
-      const isOverdue = monotonicMs - (this.#unqueuedMs.get(alert.id) ?? monotonicMs) >= waitMs;
-      if (isOverdue && this.#own.size < MOST_OWN_PAGES)
-        this.#open(`${alert.id} ${alert.sinceWallMs}`, noticed(OPERATORS, alert));
-    }
+    const overdue = unqueued.filter(({ id }) => monotonicMs - (this.#unqueuedMs.get(id) ?? monotonicMs) >= waitMs);
+    const room = MOST_UNQUEUED_PAGES - this.#own.list().filter(({ kind }) => kind === 'unqueued').length;
+    for (const alert of overdue.slice(0, Math.max(0, room)))
+      this.#own.open('unqueued', view.state.tierId, `${alert.id} ${alert.sinceWallMs}`, noticed(OPERATORS, alert));
   }
 
   /** The calls of the replicated queue, if this node follows and the first of them has waited beyond its turn. */

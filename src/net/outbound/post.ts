@@ -75,6 +75,14 @@ async function routeTo(url: URL, proxy: URL | null, signal: AbortSignal): Promis
   return { path, createConnection: () => socket };
 }
 
+/** Resolves once the service, or the proxy that leads to it, has accepted a connection. Nothing is sent on it. */
+export async function connectOnly(url: URL, signal: AbortSignal): Promise<void> {
+  const next = proxyFor(url, process.env) ?? url;
+  const socket = resolver.dial({ host: hostOf(next), port: portOf(next), tls: null });
+  socket.on('error', () => undefined);
+  await once(socket, 'connect', { signal }).finally(() => socket.destroy());
+}
+
 /**
  * Sends the request. Redirects are not followed, because they could lead to a host that the caller has not
  * allowed.

@@ -41,7 +41,7 @@ import { inspectionCalls } from './inspection.ts';
 import { messageCalls } from './messages.ts';
 import { MirrorSource } from './mirror-source.ts';
 import { MoveProbeReporter } from './move-probes.ts';
-import { notificationCalls, type OperatorAlerts } from './notifications.ts';
+import { notificationCalls, type OperatorAlerts, StandbySide } from './notifications.ts';
 import { backlogOrderOf, controlledBrokersOf, declarationsFor, placesOf } from './orders.ts';
 import type { NodeSide } from './ports.ts';
 import { provisioningCalls } from './provisioning.ts';
@@ -93,6 +93,7 @@ export class Governance implements GovernancePort {
   readonly #ports: GovernancePorts;
   readonly #catalog: Catalog;
   readonly #worker: WorkerThread;
+  readonly #standby: StandbySide;
   readonly #moveProbes: MoveProbeReporter;
   readonly #watch: NodeJS.Timeout;
   #readers = 0;
@@ -120,9 +121,10 @@ export class Governance implements GovernancePort {
       current: (level) => this.#current(level),
     };
     const mirror = new MirrorSource(nodeApi, clock);
+    this.#standby = new StandbySide(side, ports);
     this.#worker = new WorkerThread(spawn, {
       ...samplingCalls(side),
-      ...notificationCalls(side, ports),
+      ...notificationCalls(side, ports, this.#standby),
       ...inspectionCalls(side),
       ...reportCalls(side),
       ...messageCalls(side),
@@ -253,6 +255,11 @@ export class Governance implements GovernancePort {
   received(from: NodeName, bytes: Uint8Array): void {
     // Copy the bytes first. They are a view of a larger buffer, which would otherwise be sent to the worker as a whole.
     void this.#worker.started()?.receive(from, Uint8Array.from(bytes));
+  }
+
+  /** Called at an orderly stop, while the node still hears its peers. */
+  beforeStop(): Promise<void> {
+    return this.#standby.beforeStop();
   }
 
   async close(): Promise<void> {

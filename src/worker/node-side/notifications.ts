@@ -1,8 +1,10 @@
 /** The node's side of webhooks: it keeps the replicated queue of calls in step with the leader's alerts. */
 
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Alert } from '../../core/alerts/board.ts';
 import { NoticeWatch, nextCalls, OPERATORS, type WebhookCall } from '../../core/applications/notices.ts';
-import { StandbyPager } from '../../core/applications/standby-pager.ts';
+import type { PageRecord } from '../../core/applications/own-pages.ts';
+import { StandbyPager, type StandbyView } from '../../core/applications/standby-pager.ts';
 import { GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
 import type { NodeSide } from './ports.ts';
 
@@ -14,23 +16,34 @@ export type WaitingCalls = {
   readonly crowded: ReadonlySet<string>;
 };
 
+/** What the choice of a node's calls depends on in the operators' receiver. */
+export type ReceiverTraits = Pick<StandbyView, 'gapMs' | 'isChat'>;
+
 export type NotificationCalls = {
   /** Queues the calls for raised and cleared alerts. Null unless this node has confirmed that it is the leader. */
   waitingCalls(): Promise<WaitingCalls | null>;
   /** Records that calls were delivered or given up, and returns the next calls that this node is to make. A call whose record fails is repeated. */
   callsDelivered(receiver: string, calls: readonly WebhookCall[]): Promise<readonly WebhookCall[]>;
-  /** The calls of the operators' webhook that this node makes in the leader's place. `gapMs` is the receiver's rate limit. */
-  standbyCalls(gapMs: number): { readonly tierId: string | null; readonly calls: readonly WebhookCall[] };
+  /** The calls of the operators' webhook that this node makes in the leader's place. */
+  standbyCalls(receiver: ReceiverTraits): { readonly tierId: string | null; readonly calls: readonly WebhookCall[] };
   /** Records such calls, and returns whether the replicated queue has the record too. */
   standbyDelivered(calls: readonly WebhookCall[]): Promise<boolean>;
 };
+
+/** Where a node keeps the record of its pages over a restart. */
+export type PageStore = { load(): PageRecord | null; save(record: PageRecord): void };
 
 export type OperatorAlerts = {
   /** Whether the operators have a webhook. */
   readonly tellsOperators: boolean;
   /** The alerts about nodes, which are not on the leader's board. */
   readonly nodeAlerts: () => readonly Alert[];
+  /** Without it, the node forgets its pages when its process ends. */
+  readonly pageStore?: PageStore;
 };
+
+/** How long a stopping node waits for the receiver to accept its last call. */
+const LAST_CALL = { withinMs: 4_000, lookEveryMs: 100 } as const;
 
 /** Returns whether the replicated queue has recorded all these calls as delivered. */
 async function record(nodeApi: NodeSide['nodeApi'], calls: readonly WebhookCall[]): Promise<boolean> {
@@ -46,12 +59,67 @@ async function record(nodeApi: NodeSide['nodeApi'], calls: readonly WebhookCall[
   return records.every(({ ok }) => ok);
 }
 
+type Side = Pick<NodeSide, 'nodeApi' | 'clock' | 'current'>;
+
+/** Gives a {@link StandbyPager} this node's view, and saves its record after each change. */
+export class StandbySide {
+  readonly #side: Side;
+  readonly #operators: OperatorAlerts;
+  readonly #pager: StandbyPager;
+  #receiver: ReceiverTraits = { gapMs: 0, isChat: false };
+
+  constructor(side: Side, operators: OperatorAlerts) {
+    this.#side = side;
+    this.#operators = operators;
+    this.#pager = new StandbyPager(operators.pageStore?.load() ?? null);
+  }
+
+  calls(receiver: ReceiverTraits): readonly WebhookCall[] {
+    this.#receiver = receiver;
+    const calls = this.#pager.calls(this.#view(), this.#side.clock.now());
+    this.#save();
+    return calls;
+  }
+
+  delivered(calls: readonly WebhookCall[]): void {
+    this.#pager.delivered(calls, this.#side.nodeApi.state(), this.#side.clock.now());
+    this.#save();
+  }
+
+  /** Gives the worker a moment for the call with which the last node of a replaced tier resolves that tier's page. */
+  async beforeStop(): Promise<void> {
+    if (!this.#operators.tellsOperators) return;
+    const deadline = AbortSignal.timeout(LAST_CALL.withinMs);
+    while (this.#pager.stop(this.#view(), this.#side.clock.now()) && !deadline.aborted)
+      await sleep(LAST_CALL.lookEveryMs);
+  }
+
+  #save(): void {
+    this.#operators.pageStore?.save(this.#pager.record());
+  }
+
+  #view(): StandbyView {
+    const { nodeApi } = this.#side;
+    const { leader, lastIndex } = nodeApi.status();
+    return {
+      state: nodeApi.state(),
+      leader,
+      lastIndex,
+      isCurrent: nodeApi.isCurrent(),
+      nodes: nodeApi.nodeHealth(),
+      alerts: nodeApi.alerts(),
+      nodeAlerts: this.#operators.nodeAlerts(),
+      ...this.#receiver,
+    };
+  }
+}
+
 export function notificationCalls(
-  { nodeApi, clock, current }: Pick<NodeSide, 'nodeApi' | 'clock' | 'current'>,
+  { nodeApi, clock, current }: Side,
   { tellsOperators, nodeAlerts }: OperatorAlerts,
+  standby: StandbySide,
 ): NotificationCalls {
   let watched: { readonly term: number; readonly watch: NoticeWatch } | null = null;
-  const standby = new StandbyPager();
   const alerts = (): Alert[] => [...nodeApi.alerts(), ...nodeAlerts()];
   const leads = (): boolean => nodeApi.status().role === 'leader';
   const hasWebhooks = (): boolean => {
@@ -81,27 +149,14 @@ export function notificationCalls(
       return leads() ? { tierId: state.tierId, calls: nextCalls(state, now.wallMs, alerts), crowded } : null;
     },
     async callsDelivered(receiver, calls) {
-      if (receiver === OPERATORS) standby.delivered(calls, nodeApi.state(), clock.now());
+      if (receiver === OPERATORS) standby.delivered(calls);
       if (!(await record(nodeApi, calls)) || !leads()) return [];
       return nextCalls(nodeApi.state(), clock.now().wallMs, alerts).get(receiver) ?? [];
     },
-    standbyCalls(gapMs) {
-      const { leader, lastIndex } = nodeApi.status();
-      const view = {
-        state: nodeApi.state(),
-        leader,
-        lastIndex,
-        isCurrent: nodeApi.isCurrent(),
-        nodes: nodeApi.nodeHealth(),
-        alerts: nodeApi.alerts(),
-        nodeAlerts: nodeAlerts(),
-        gapMs,
-      };
-      return { tierId: view.state.tierId, calls: standby.calls(view, clock.now()) };
-    },
+    standbyCalls: (receiver) => ({ tierId: nodeApi.state().tierId, calls: standby.calls(receiver) }),
     async standbyDelivered(calls) {
-      standby.delivered(calls, nodeApi.state(), clock.now());
-      // The end of `noMajority` is not in the queue, but its record lengthens the log. So the next loss has another id.
+      standby.delivered(calls);
+      // The end of `noMajority` is not in the queue, but its record lengthens the log. So the next loss is no copy.
       return nodeApi.isCurrent() && record(nodeApi, calls);
     },
   };

@@ -1,11 +1,13 @@
 /** Makes the waiting calls of webhooks: in order for each receiver, within its rate limit, and with retries. */
+import { isNamed } from '../../core/alerts/board.ts';
+import { PAGE_TIMES } from '../../core/alerts/paging-times.ts';
 import { callKey, OPERATORS, type WebhookCall } from '../../core/applications/notices.ts';
 import { sortedBy } from '../../core/primitives/lists.ts';
 import type { Application } from '../../core/state/applications/application.ts';
 import type { FeaturePorts } from '../feature.ts';
 import type { WaitingCalls } from '../node-side/notifications.ts';
 import { WEBHOOK_LIMITS } from './limits.ts';
-import { callWebhook, targetOf, type WebhookFailure, type WebhookTarget } from './webhook-call.ts';
+import { callWebhook, targetOf, tryConnection, type WebhookFailure, type WebhookTarget } from './webhook-call.ts';
 
 type Ports = {
   readonly node: Pick<FeaturePorts['node'], 'log'>;
@@ -25,6 +27,7 @@ type Failure = {
   readonly count: number;
   readonly sinceMs: number;
   readonly retryAtMs: number;
+  readonly isUnanswered: boolean;
 };
 
 /** What this node remembers of its calls of one receiver's URL. */
@@ -137,6 +140,7 @@ export class Deliveries {
       const { webhook, application } = receiver;
       const target = targetOf(key, webhook, brokers.webhooks);
       if (!target.ok) return this.#failed(key, webhook, { reason: target.refusal.message });
+      if (this.#mayBeOutdated(key, first)) return this.#awaitWayOut(key, webhook, target.value);
       if (!this.takeTurn(target.value)) return;
       const history = this.#noteCall(key, webhook);
       const { isChat } = target.value.format;
@@ -144,7 +148,7 @@ export class Deliveries {
       const together = isSummary ? later.filter((call) => history.refused.has(callKey(call))) : later;
       const calls = [first, ...(isChat ? together : [])] as const;
       const { wallMs } = brokers.clock.now();
-      const message = { calls, application, tierId, wallMs, isSummary };
+      const message = { calls, application, tierId: first.tierId ?? tierId, wallMs, isSummary };
       const failure = await callWebhook(target.value, message, brokers.webhooks);
       if (failure !== null && !failure.isOfContent) return this.#failed(key, webhook, failure);
       this.#failures.delete(key);
@@ -156,6 +160,23 @@ export class Deliveries {
       if (failure !== null) this.#dropped(key, history, calls, failure);
       [first, ...later] = await this.#record(key, calls);
     }
+  }
+
+  /**
+   * A node that has reached neither an IDC nor the receiver was probably the one that was cut off. Meanwhile that IDC's
+   * node may have been recovered, and may have replaced this tier.
+   */
+  #mayBeOutdated(key: string, { event, notice }: WebhookCall): boolean {
+    return event === 'raised' && isNamed(notice, 'idcLost') && this.#failures.get(key)?.isUnanswered === true;
+  }
+
+  /** Tries only to connect. Once that works, the call waits until this node can have met a successor. */
+  async #awaitWayOut(key: string, webhook: string, target: WebhookTarget): Promise<void> {
+    const failure = await tryConnection(target, this.#ports.brokers.webhooks);
+    const before = this.#failures.get(key);
+    if (failure !== null) this.#failed(key, webhook, failure);
+    else if (before !== undefined)
+      this.#failures.set(key, { ...before, isUnanswered: false, retryAtMs: this.#nowMs() + PAGE_TIMES.reconnectedMs });
   }
 
   #noteCall(key: string, webhook: string): CallHistory {
@@ -181,7 +202,7 @@ export class Deliveries {
     void this.#ports.node.log('warn', { event: 'webhook.dropped', application: key, alerts }, reason);
   }
 
-  #failed(key: string, webhook: string, { reason, retryAfterMs = 0 }: WebhookFailure): void {
+  #failed(key: string, webhook: string, { reason, retryAfterMs = 0, isUnanswered = false }: WebhookFailure): void {
     const { firstRetryMs, longestRetryAfterMs } = WEBHOOK_LIMITS;
     const longestRetryMs =
       key === OPERATORS ? WEBHOOK_LIMITS.operatorsRetryMs : WEBHOOK_LIMITS.longestRetryMs;
@@ -189,7 +210,7 @@ export class Deliveries {
     const { count = 0, sinceMs = this.#nowMs() } = before ?? {};
     const backoffMs = Math.min(longestRetryMs, firstRetryMs * 2 ** count);
     const retryAtMs = this.#nowMs() + Math.max(backoffMs, Math.min(retryAfterMs, longestRetryAfterMs));
-    this.#failures.set(key, { webhook, reason, count: count + 1, sinceMs, retryAtMs });
+    this.#failures.set(key, { webhook, reason, count: count + 1, sinceMs, retryAtMs, isUnanswered });
     if (reason !== before?.reason)
       void this.#ports.node.log('warn', { event: 'webhook.failed', application: key }, reason);
   }

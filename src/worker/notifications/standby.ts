@@ -4,6 +4,7 @@
  */
 import { OPERATORS, type WebhookCall } from '../../core/applications/notices.ts';
 import type { Feature, FeaturePorts } from '../feature.ts';
+import type { ReceiverTraits } from '../node-side/notifications.ts';
 import { Deliveries } from './deliveries.ts';
 import { targetOf } from './webhook-call.ts';
 
@@ -15,13 +16,15 @@ type Ports = {
 export class StandbyNotifier implements Feature {
   readonly #ports: Ports;
   readonly #deliveries: Deliveries;
-  readonly #gapMs: number;
+  readonly #receiver: ReceiverTraits;
 
   constructor(ports: Ports) {
     const { webhooks } = ports.brokers;
     const target = webhooks.operators === null ? null : targetOf(OPERATORS, webhooks.operators, webhooks);
     this.#ports = ports;
-    this.#gapMs = target?.ok ? target.value.pace.gapMs : 0;
+    this.#receiver = target?.ok
+      ? { gapMs: target.value.pace.gapMs, isChat: target.value.format.isChat }
+      : { gapMs: 0, isChat: false };
     this.#deliveries = new Deliveries(ports, (_key, calls) => this.#record(calls));
   }
 
@@ -31,7 +34,7 @@ export class StandbyNotifier implements Feature {
     if (webhook === null) return;
     this.#deliveries.tick();
     await this.#deliveries.serve(new Map([[OPERATORS, { webhook, application: null }]]), async () => {
-      const { tierId, calls } = await node.standbyCalls(this.#gapMs);
+      const { tierId, calls } = await node.standbyCalls(this.#receiver);
       return { tierId, calls: new Map(calls.length === 0 ? [] : [[OPERATORS, calls]]) };
     });
   }
@@ -44,6 +47,9 @@ export class StandbyNotifier implements Feature {
       { event: 'webhook.standby', alerts },
       "This node has called the operators' webhook, because no leader did.",
     );
-    return (await node.standbyDelivered(calls)) ? (await node.standbyCalls(this.#gapMs)).calls : [];
+    const isRecorded = await node.standbyDelivered(calls);
+    // A queued call whose record has failed would be repeated at once.
+    if (!isRecorded && calls.some(({ tierId }) => tierId === undefined)) return [];
+    return (await node.standbyCalls(this.#receiver)).calls;
   }
 }

@@ -7,7 +7,7 @@ import { unescape as percentDecoded } from 'node:querystring';
 import { OPERATORS } from '../../core/applications/notices.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
-import { type PostAnswer, post } from '../../net/outbound/post.ts';
+import { connectOnly, type PostAnswer, post } from '../../net/outbound/post.ts';
 import { ProxyError } from '../../net/outbound/proxy-environment.ts';
 import { portOf } from '../../net/outbound/url-parts.ts';
 import { FORMATS, type Format, SECRET_PREFIX, type WebhookMessage, type WebhookPace } from './formats.ts';
@@ -81,6 +81,8 @@ export type WebhookFailure = {
   readonly retryAfterMs?: number;
   /** Whether the receiver objects to what this message says, so that a retry cannot succeed. */
   readonly isOfContent?: boolean;
+  /** Whether the call got no answer at all, as when this node's site is cut off. */
+  readonly isUnanswered?: boolean;
 };
 
 /**
@@ -120,9 +122,24 @@ export async function callWebhook(
     );
     return failureIn(answer, format, url.host);
   } catch (error) {
-    if (error instanceof ProxyError) return { reason: error.message };
-    if (signal.aborted) return { reason: `${url.host} did not answer within ${durationText(timeoutMs)}` };
-    const code = error instanceof Error && 'code' in error ? ` (${error.code})` : '';
-    return { reason: `the call of ${url.host} failed${code}` };
+    return unanswered(url, error, signal, timeoutMs);
   }
+}
+
+/** Resolves to null if the receiver accepts a connection. */
+export function tryConnection({ url }: WebhookTarget, { timeoutMs }: WebhookSettings): Promise<WebhookFailure | null> {
+  const signal = AbortSignal.timeout(timeoutMs);
+  return connectOnly(url, signal).then(
+    () => null,
+    (error: unknown) => unanswered(url, error, signal, timeoutMs),
+  );
+}
+
+function unanswered({ host }: URL, error: unknown, signal: AbortSignal, timeoutMs: number): WebhookFailure {
+  if (error instanceof ProxyError) return { reason: error.message, isUnanswered: true };
+  const code = error instanceof Error && 'code' in error ? ` (${error.code})` : '';
+  const reason = signal.aborted
+    ? `${host} did not answer within ${durationText(timeoutMs)}`
+    : `the call of ${host} failed${code}`;
+  return { reason, isUnanswered: true };
 }

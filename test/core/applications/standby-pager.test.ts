@@ -1,12 +1,13 @@
 /** Three nodes share one replicated queue. The tests check what the operators' receiver gets, and from whom. */
+import { pageRecordSchema } from '../../../src/core/applications/own-pages.ts';
 import { STANDBY_TIMES } from '../../../src/core/alerts/paging-times.ts';
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Alert } from '../../../src/core/alerts/board.ts';
 import { aboutGroup } from '../../../src/core/alerts/subject.ts';
 import { callKey, NoticeWatch, nextCalls, OPERATORS } from '../../../src/core/applications/notices.ts';
-import { StandbyPager } from '../../../src/core/applications/standby-pager.ts';
-import { nodeName, parseGroupKey } from '../../../src/core/primitives/identifiers.ts';
+import { StandbyPager, type StandbyView } from '../../../src/core/applications/standby-pager.ts';
+import { type NodeName, nodeName, parseGroupKey, siteName } from '../../../src/core/primitives/identifiers.ts';
 import { NOTIFICATION_LIMITS } from '../../../src/core/state/applications/notifications.ts';
 import { alertOf } from '../../support/alerts.ts';
 import { ledgerWith } from './owner-fixture.ts';
@@ -17,7 +18,7 @@ const full = alertOf('masterFull', aboutGroup(parseGroupKey('main/orders')), 'Wr
 
 class PagedTier {
   readonly ledger = ledgerWith({});
-  readonly pagers = new Map(NODES.map(({ node }) => [node, new StandbyPager()]));
+  readonly pagers = new Map(NODES.map(({ node }) => [node, new StandbyPager(null)]));
   /** The keys of all calls that the receiver has got. */
   readonly keys = new Set<string>();
   now = { monotonicMs: 0, wallMs: 0 };
@@ -27,6 +28,43 @@ class PagedTier {
   withoutMajority: string[] = [];
   leaderQueues = true;
   lastIndex = 7;
+  replaced: string[] = [];
+  down: string[] = [];
+  isChat = false;
+  /** The open incidents, under keys that include the tier, as at PagerDuty. */
+  readonly open = new Set<string>();
+
+  constructor() {
+    this.ledger.store.tierId = 'old';
+    for (const { node } of NODES) this.admit(node, 0);
+  }
+
+  admit(name: string, sinceIndex: number): void {
+    const site = siteName(`site-${name}`);
+    this.ledger.store.members.set(nodeName(name), { name: nodeName(name), site, httpUrl: '', sinceIndex });
+  }
+
+  restart(name: string): void {
+    const saved = JSON.stringify(this.pagers.get(nodeName(name))?.record());
+    this.pagers.set(nodeName(name), new StandbyPager(pageRecordSchema.parse(JSON.parse(saved))));
+  }
+
+  viewOf(self: NodeName): StandbyView {
+    const isCutOff = this.withoutMajority.includes(self);
+    const names = this.replaced.includes(self) ? ['tierReplaced'] : isCutOff ? ['noMajority'] : [];
+    const isHeard = (node: string) => !this.down.includes(node) && this.withoutMajority.includes(node) === isCutOff;
+    return {
+      state: this.ledger.store,
+      leader: LEADER,
+      lastIndex: this.lastIndex,
+      isCurrent: names.length === 0,
+      nodes: { self, nodes: NODES.map(({ node }) => ({ node, state: isHeard(node) ? 'up' : 'silent' })) },
+      alerts: this.alerts,
+      nodeAlerts: names.map((name) => ({ name, message: `${self} has a problem.` })),
+      gapMs: 0,
+      isChat: this.isChat,
+    };
+  }
 
   /** Returns what the receiver gets in this time. */
   run(seconds: number): string[] {
@@ -39,21 +77,22 @@ class PagedTier {
 
   #second(): string[] {
     const wallMs = this.now.wallMs + 1_000;
-    const { ledger, alerts, lastIndex } = this;
+    const { ledger, alerts } = this;
     const state = ledger.store;
     this.now = { monotonicMs: wallMs, wallMs };
     const { raised, cleared, dropped } = this.#watch.compare(state, alerts, this.now);
-    if (this.leaderQueues) ledger.accept({ type: 'notice.queue', raised, cleared, dropped, wallMs });
+    const leads = !this.replaced.includes(LEADER) && !this.down.includes(LEADER);
+    if (this.leaderQueues && leads) ledger.accept({ type: 'notice.queue', raised, cleared, dropped, wallMs });
     return [...this.pagers].flatMap(([self, pager]) => {
-      const isCurrent = !this.withoutMajority.includes(self);
-      const nodeAlerts = isCurrent ? [] : [{ name: 'noMajority', message: `${self} hears no majority.` }];
-      const nodes = { self, nodes: NODES };
-      const view = { state, leader: LEADER, lastIndex, isCurrent, nodes, alerts, nodeAlerts, gapMs: 0 };
-      const calls = [...(self === LEADER ? this.queued() : []), ...pager.calls(view, this.now)];
+      if (this.down.includes(self)) return [];
+      const calls = [...(self === LEADER && leads ? this.queued() : []), ...pager.calls(this.viewOf(self), this.now)];
       if (!this.reachReceiver.includes(self)) return [];
       pager.delivered(calls, state, this.now);
       for (const call of calls) {
         this.keys.add(callKey(call));
+        const incident = `${call.tierId ?? state.tierId} ${call.notice.alertId}`;
+        if (call.event === 'raised') this.open.add(incident);
+        else this.open.delete(incident);
         ledger.apply({ type: 'notice.delivered', id: call.notice.id, event: call.event });
       }
       return calls.map(({ event, notice }) => `${self} ${event} ${notice.name}`);
@@ -133,4 +172,90 @@ test('a queue that is full of warnings neither keeps a page out nor delays it', 
   tier.alerts.unshift(full);
   tier.reachReceiver = ['a'];
   assert.equal(tier.run(1)[0], 'a raised masterFull');
+});
+
+test('a node that has restarted does not page again, and resolves its page', () => {
+  const tier = new PagedTier();
+  tier.withoutMajority = ['w'];
+  assert.deepEqual(tier.run(20), ['w raised noMajority']);
+  tier.restart('w');
+  assert.deepEqual(tier.run(20), []);
+  tier.restart('w');
+  tier.withoutMajority = [];
+  assert.deepEqual([tier.run(20), [...tier.open]], [['w cleared noMajority'], []]);
+});
+
+test('the other nodes resolve the page of a node that was replaced, but tell no chat', () => {
+  for (const isChat of [false, true]) {
+    const tier = new PagedTier();
+    tier.isChat = isChat;
+    tier.run(1);
+    tier.withoutMajority = ['w'];
+    tier.run(20);
+    tier.down = ['w'];
+    assert.deepEqual([tier.run(20), [...tier.open]], [[], ['old noMajority/tier/w']]);
+    tier.admit('w', 9);
+    assert.equal(tier.run(20).length, isChat ? 0 : 2);
+    assert.equal(tier.open.size, Number(isChat));
+  }
+});
+
+test('the survivor of a recovery resolves the pages of the old tier, under the keys of that tier', () => {
+  const tier = new PagedTier();
+  const { store } = tier.ledger;
+  tier.alerts = [full];
+  tier.run(5);
+  tier.down = ['a', 'w'];
+  tier.withoutMajority = ['b'];
+  tier.run(20);
+  // The lost sites were only cut off, and page too.
+  tier.open.add('old idcLost/idc/site-b').add('old tierReplaced/tier');
+  assert.equal(tier.open.size, 4);
+  Object.assign(store, { tierId: 'new', predecessors: ['old'] });
+  for (const { node } of NODES) if (node !== 'b') store.members.delete(node);
+  store.notices.clear();
+  tier.alerts = [];
+  tier.withoutMajority = [];
+  tier.restart('b');
+  tier.run(2);
+  assert.deepEqual([...tier.open], ['old tierReplaced/tier']);
+  tier.admit('a', 20);
+  assert.deepEqual(tier.run(2), []);
+  tier.admit('w', 30);
+  tier.run(2);
+  assert.deepEqual([...tier.open], []);
+});
+
+test('a replaced tier resolves its pages, and its last node resolves the page about that when it stops', () => {
+  const tier = new PagedTier();
+  const stop = (name: string): void => {
+    tier.pagers.get(nodeName(name))?.stop(tier.viewOf(nodeName(name)), tier.now);
+    tier.run(2);
+    tier.down.push(name);
+  };
+  tier.alerts = [full];
+  tier.run(5);
+  tier.down = ['b'];
+  tier.replaced = ['a', 'w'];
+  tier.run(5);
+  tier.restart('a');
+  assert.deepEqual(tier.run(5), []);
+  stop('a');
+  assert.deepEqual([...tier.open], ['old tierReplaced/tier']);
+  stop('w');
+  assert.deepEqual([...tier.open], []);
+});
+
+test('a tier that goes on after all opens its pages again', () => {
+  const tier = new PagedTier();
+  tier.alerts = [full];
+  tier.run(5);
+  tier.replaced = ['a', 'b', 'w'];
+  tier.run(5);
+  tier.replaced = [];
+  tier.run(5);
+  assert.deepEqual([...tier.open], [`old ${full.id}`]);
+  tier.alerts = [];
+  tier.run(60);
+  assert.deepEqual([...tier.open], []);
 });

@@ -13,8 +13,8 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     name: 'leave-every-page-to-the-leader',
     profile: 'outages',
     file: 'src/core/applications/standby-pager.ts',
-    find: '...this.#overdueCalls(view, now)',
-    replace: '',
+    find: 'this.#overdueCalls(view, now)',
+    replace: '[]',
   },
   {
     name: 'file-a-second-outage-beneath-the-lost-idc',
@@ -50,6 +50,13 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     file: 'src/core/node/outage-watch.ts',
     find: 'isOut ? passedMs : -passedMs',
     replace: 'isOut ? passedMs : 0',
+  },
+  {
+    name: 'forget-a-page-in-a-restart',
+    profile: 'outages',
+    file: 'src/core/applications/own-pages.ts',
+    find: 'saved?.pages ?? []',
+    replace: '[]',
   },
   {
     name: 'page-twice-for-one-outage',

@@ -88,13 +88,16 @@ async function loseMajority(life: Life, dice: Dice): Promise<void> {
   const { world } = life;
   const { open, sitesWithoutWay } = pagerOf(life);
   sitesWithoutWay.clear();
-  for (const { name } of world.nodes.toSpliced(dice.random.integer(0, world.nodes.length), 1))
+  const last = must(world.nodes[dice.random.integer(0, world.nodes.length)], 'a node');
+  for (const { name } of world.nodes.filter((node) => node !== last))
     world.perform({ kind: 'crash', node: name, when: 'now', keptBatches: 0, downMs: FAULTS_MS });
   const isPaged = await world.runUntil(
     () => [...open.values()].some(({ name }) => name === 'noMajority'),
     PAGED_WITHIN_MS,
   );
   demand(isPaged, 'the last node pages without a majority', () => [...open.keys()].join() || 'no page');
+  // The page has to be resolved at the end, also by a process that has not sent it.
+  if (dice.chance(0.5)) world.perform({ kind: 'crash', node: last.name, when: 'now', keptBatches: 0, downMs: 1_000 });
 }
 
 /** A group that may degrade goes on without the slaves behind a narrow line, and keeps them out while it lasts. */

@@ -2,6 +2,7 @@
  * The operators' webhook and its receiver. Production's rules decide what each node queues and calls. This file stands in
  * for the governance worker, which runs those rules once a second, and for HTTP.
  */
+import type { PageRecord } from '../../../src/core/applications/own-pages.ts';
 import { type Alert, AlertBoard } from '../../../src/core/alerts/board.ts';
 import { causeOf, lostIdcsIn } from '../../../src/core/alerts/consequences.ts';
 import {
@@ -52,6 +53,8 @@ export class Pager {
   /** The sites from which no call reaches the receiver. */
   readonly sitesWithoutWay = new Set<string>();
   readonly #world: World;
+  /** What each node has in its file of pages. */
+  readonly #records = new Map<string, PageRecord>();
   readonly #workers = new WeakMap<NodeLoop, Worker>();
 
   constructor(world: World) {
@@ -65,7 +68,7 @@ export class Pager {
     if (!node.isRunning || node.isPaused) return;
     const loop = node.loop();
     const worker = this.#workers.get(loop) ?? {
-      standby: new StandbyPager(),
+      standby: new StandbyPager(this.#records.get(node.name) ?? null),
       nodeAlerts: new AlertBoard(() => undefined),
       watched: null,
     };
@@ -81,8 +84,10 @@ export class Pager {
       alerts: loop.alerts(),
       nodeAlerts: nodeAlertsOf(node, worker),
       gapMs: 0,
+      isChat: false,
     };
     this.#call(node, worker, worker.standby.calls(view, now));
+    this.#records.set(node.name, worker.standby.record());
     if (node.leads && view.isCurrent) this.#lead(node, worker, [...view.alerts, ...view.nodeAlerts]);
   }
 

@@ -1,4 +1,7 @@
 /** The notifier with the real node side and the real rules of the state. Only Raft and the clock are replaced. */
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import { PAGE_TIMES } from '../../../src/core/alerts/paging-times.ts';
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { type Alert, type AlertFinding, withCause } from '../../../src/core/alerts/board.ts';
@@ -8,7 +11,7 @@ import { nodeName, parseGroupKey, siteName } from '../../../src/core/primitives/
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
 import { NOTIFICATION_LIMITS } from '../../../src/core/state/applications/notifications.ts';
 import { ownershipOf } from '../../../src/core/state/applications/ownership.ts';
-import { notificationCalls } from '../../../src/worker/node-side/notifications.ts';
+import { notificationCalls, StandbySide } from '../../../src/worker/node-side/notifications.ts';
 import type { NodeSide } from '../../../src/worker/node-side/ports.ts';
 import { WEBHOOK_LIMITS } from '../../../src/worker/notifications/limits.ts';
 import { Notifier } from '../../../src/worker/notifications/notifier.ts';
@@ -47,8 +50,9 @@ async function rig(t: TestContext, allowedHosts = ['127.0.0.1'], operators: stri
       clock,
       current: async () => accepted(null),
     };
+    const ofOperators = { tellsOperators: operators !== null, nodeAlerts: () => [] };
     const node = {
-      ...notificationCalls(side, { tellsOperators: operators !== null, nodeAlerts: () => [] }),
+      ...notificationCalls(side, ofOperators, new StandbySide(side, ofOperators)),
       raisedIds: async () => new Set<string>(),
       setAlerts: async (_: unknown, found: readonly AlertFinding[]) => {
         world.failing = found.map(({ message }) => message);
@@ -316,6 +320,30 @@ test('a lost IDC is one chat message with its consequences, and a consequence th
   assert.match(chat.taken[1] ?? '', /operators: 1 resolved/);
   assert.equal(await messagesAt(130_000, [shortage]), 3);
   assert.match(chat.taken[2] ?? '', /CRITICAL: main\/orders: Clients cannot write\. Writes wait/);
+});
+
+test('a node that reaches the receiver again waits before it sends a lost IDC', async (t) => {
+  const closed = await startReceiver();
+  closed.close();
+  const { world, until, leader } = await rig(t, ['127.0.0.1'], closed.url);
+  world.alerts = [alertOf('idcLost', aboutIdc(siteName('idc-b')), 'IDC idc-b is lost.', 0)];
+  world.nowMs = 20_000;
+  await until(() => world.log.join().includes('webhook.failed'));
+  const seen: string[] = [];
+  const receiver = createServer((_request, response) => {
+    seen.push('call');
+    response.writeHead(204).end();
+  });
+  receiver.on('connection', (socket) => socket.on('close', () => seen.push('closed')));
+  t.after(() => receiver.close());
+  await once(receiver.listen(Number(new URL(closed.url).port), '127.0.0.1'), 'listening');
+  world.nowMs += 1_000;
+  await until(() => seen.length > 0);
+  assert.deepEqual(seen, ['closed']);
+  world.nowMs += PAGE_TIMES.reconnectedMs - 1;
+  await leader.notifier.tick(true);
+  assert.deepEqual(seen, ['closed']);
+  await until(() => seen.includes('call'), 1);
 });
 
 test("a message of long alerts stays within Rocket.Chat's 5,000 characters", async (t) => {

@@ -60,7 +60,7 @@ export type NoticedAlert = Replicated<typeof noticedAlertSchema>;
  * A notice is stored before the first call of the webhook, and deleted after the webhook has accepted the clearing. So
  * a new leader neither repeats nor loses a call. `order` is a call's position in the queue of all calls.
  */
-const noticeSchema = noticedAlertSchema.extend({
+export const noticeSchema = noticedAlertSchema.extend({
   id: recordIdSchema,
   /** Null once the webhook has accepted the call. */
   raised: z.strictObject({ order: countSchema }).nullable(),
