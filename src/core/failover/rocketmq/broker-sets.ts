@@ -204,6 +204,7 @@ export class BrokerSets {
       this.#lastShareMs = now.monotonicMs;
       this.#share(now);
       this.#reach.look(now);
+      this.#outages.noteSets();
       sets.floors.forgetRemoved(this.#context.state().brokerSets);
       if (this.#context.leads(now)) {
         this.#faults.look(now);
@@ -245,6 +246,7 @@ export class BrokerSets {
     switch (command.type) {
       case 'registration.set':
         this.registrations.applied(command, result, index);
+        if (result.ok) this.#outages.registered(command.name, now);
         return;
       case 'registration.remove':
         this.#expiry.forget(command.address);

@@ -28,6 +28,8 @@ import { acceptLoss } from './records.ts';
 import { refusalText } from './route-alerts.ts';
 import type { SetContext } from './set-context.ts';
 
+/** A running broker takes up to this long to register at name servers that were added to its `namesrvAddr`. */
+const FIRST_REGISTRATION_MS = 180_000;
 const ACCEPTS_NO_CONNECTION = 'accepts no new connection from any node';
 
 /**
@@ -88,6 +90,11 @@ export class SetOutages {
   readonly #sets: SetContext;
   /** One entry for each broker set. A set that has left the state keeps its entry while its outage lasts. */
   readonly #watches = new Map<GroupKey, Watch>();
+  /**
+   * For each registered set, until when its master's first registration is awaited. Every node keeps this, so that a
+   * change of leader neither ends the wait nor begins one.
+   */
+  readonly #masterDueMs = new Map<GroupName, number>();
   #isNewLeader = true;
 
   constructor(sets: SetContext) {
@@ -98,6 +105,19 @@ export class SetOutages {
   clear(): void {
     this.#watches.clear();
     this.#isNewLeader = true;
+  }
+
+  /** Called on every node when a broker's registration was applied. */
+  registered(name: GroupName, { monotonicMs }: Instant): void {
+    if (this.#sets.context.state().namedSets.get(name)?.addresses.has(0) === true) this.#masterDueMs.set(name, -Infinity);
+    else if (!this.#masterDueMs.has(name)) this.#masterDueMs.set(name, monotonicMs + FIRST_REGISTRATION_MS);
+  }
+
+  /** Called regularly on every node. A set that came with a snapshot is not new. */
+  noteSets(): void {
+    const { namedSets } = this.#sets.context.state();
+    for (const name of this.#masterDueMs.keys()) if (!namedSets.has(name)) this.#masterDueMs.delete(name);
+    for (const name of namedSets.keys()) if (!this.#masterDueMs.has(name)) this.#masterDueMs.set(name, -Infinity);
   }
 
   /** Raises and clears the alerts of all sets. Called on the leader only. */
@@ -121,6 +141,7 @@ export class SetOutages {
       // `PROMISED.outageMs`.
       if (outage.seenMs - outage.sinceMs < PROMISED.outageMs && alerts.find('takesNoWrites', subject) === null)
         continue;
+      if (this.#awaitsFirstMaster(name, now) && alerts.find('takesNoWrites', subject) === null) continue;
       if (alerts.about(subject).some(explainsOutage)) watch.explainedMs = now.monotonicMs;
       // Writes resume a moment after the other critical alert has cleared. That moment must not raise a second alert.
       if (outage.seenMs - (watch.explainedMs ?? -Infinity) < OUTAGE_TIMES.calmMs) continue;
@@ -138,6 +159,12 @@ export class SetOutages {
     this.#isNewLeader = false;
     for (const { subject } of this.#sets.context.alerts.list().filter(isOwnAlert))
       if (subject.group !== undefined) this.#watches.set(subject.group, { confirmation: null, outage: null });
+  }
+
+  /** A set with fixed roles whose slave has registered first probably has a healthy master. */
+  #awaitsFirstMaster(name: GroupName, { monotonicMs }: Instant): boolean {
+    const isControlled = this.#sets.context.state().brokerSets.has(name);
+    return !isControlled && monotonicMs < (this.#masterDueMs.get(name) ?? -Infinity);
   }
 
   #update(name: GroupName, watch: Watch, now: Instant): void {

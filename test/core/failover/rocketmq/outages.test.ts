@@ -170,6 +170,17 @@ test('a set with fixed roles is an alert while only its slave is registered', ()
   assert.deepEqual(messages(), []);
 });
 
+test('a master has three minutes to register after its slave, also under the next leader', () => {
+  const { tier, leader } = foundedTier();
+  assert.ok(tier.ask(leader, { type: 'propose', command: registration(2, { brokerId: 1, timeoutMs: 600_000 }) }).ok);
+  tier.run(30_000);
+  tier.input(leader, { kind: 'handOver' });
+  tier.run(145_000);
+  assert.doesNotMatch(tier.alertEvents.join(), /takesNoWrites/);
+  tier.run(10_000);
+  assert.match(tier.alertEvents.join(), /alertRaised takesNoWrites/);
+});
+
 /**
  * Runs one simulation with random faults. Unlike the faults in `broker-sets-lives.test.ts`, these last long enough for
  * an alert to be due.
