@@ -25,6 +25,11 @@ export type AlertEntry = {
   /** The alert says that its group or broker set takes no writes. Such an alert is critical. */
   readonly stopsWrites?: true;
   /**
+   * The alert rests on samples of requests, so it may clear and return while its cause lasts, as under overload. Its page
+   * is resolved only once it has stayed away for a while.
+   */
+  readonly mayFlap?: true;
+  /**
    * What clients lose or cannot do, as a statement without a full stop. A page begins with it (`page-text.ts`). A critical
    * alert needs it, unless `stopsWrites` says enough.
    */
@@ -150,6 +155,7 @@ export const ALERTS = {
   masterRefuses: {
     severity: 'critical',
     stopsWrites: true,
+    mayFlap: true,
     subjects: ['group', 'brokerSet'],
     meaning: 'The master answers, but refuses messages',
     remedy:
@@ -188,6 +194,7 @@ export const ALERTS = {
   masterFull: {
     severity: 'critical',
     stopsWrites: true,
+    mayFlap: true,
     subjects: ['group'],
     meaning: 'The master refuses writes, because it has reached maxmemory',
     remedy: 'Delete keys, or raise the limit with `pollux group align GROUP --set maxmemory=BYTES`.',
@@ -204,6 +211,7 @@ export const ALERTS = {
   takesNoWrites: {
     severity: 'critical',
     stopsWrites: true,
+    mayFlap: true,
     subjects: ['group', 'brokerSet'],
     meaning: 'The group or broker set has taken no writes for about 10 s, as far as the nodes can tell',
     remedy: 'Repair the cause that the alert names, or run the command in the alert.',

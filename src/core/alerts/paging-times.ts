@@ -75,6 +75,8 @@ export const PAGE_TIMES = {
   slaveFollowsMs: LONGEST_HOLD_MS,
   /** A burst or one large value can keep a healthy master busy. With the time to raise `masterBusy`, this is an outage. */
   burstMs: PROMISED.outageMs - CONFIRMED_MS,
+  /** The page of an alert that may flap stays open for this time after the alert. A lasting cause raises it again sooner. */
+  flappingMs: PROMISED.outageMs + PROMISED.alertedWithinMs,
   /**
    * How long the consequences of a lost IDC are still withheld once it is back. The time is short if the IDC returned
    * before its own page was due, because the operators then know nothing of the outage.

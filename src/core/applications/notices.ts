@@ -1,4 +1,5 @@
 /** Compares the raised alerts with what the webhooks have been told, and finds each webhook's next call. */
+import { PAGE_TIMES } from '../alerts/paging-times.ts';
 import { type Alert, isCritical, isNamed } from '../alerts/board.ts';
 import { entryOf, RECHECK_MS } from '../alerts/catalogue.ts';
 import { abridged, pageText } from '../alerts/page-text.ts';
@@ -89,8 +90,8 @@ function dispensable({ notices }: State, hasWebhook: (receiver: string) => boole
  */
 export class NoticeWatch {
   readonly #startedMs: number;
-  /** The open notices whose alert this leader has seen. */
-  #seen = new Set<string>();
+  /** When this leader last saw the alert of each open notice. */
+  #seenMs = new Map<string, number>();
   readonly #pages = new OperatorPages();
   readonly #tellsOperators: boolean;
 
@@ -112,7 +113,7 @@ export class NoticeWatch {
       if (notice.cleared === null) open.set(keyOf(notice.application, notice.alertId), notice);
     }
     const ownerOf = ownerOfAlerts(state, now.wallMs);
-    const seen = new Set<string>();
+    const seenMs = new Map<string, number>();
     const crowded = new Set<string>();
     const raised: NoticedAlert[] = [];
     const hasWebhook = (receiver: string): boolean =>
@@ -120,7 +121,7 @@ export class NoticeWatch {
     const tell = (receiver: string, alert: Alert, isDue: boolean): void => {
       if (!hasWebhook(receiver)) return;
       const key = keyOf(receiver, alert.id);
-      seen.add(key);
+      seenMs.set(key, now.monotonicMs);
       if (open.has(key) || !isDue || raised.length === noticesPerCommand) return;
       const count = counts.get(receiver) ?? 0;
       counts.set(receiver, count + 1);
@@ -138,19 +139,26 @@ export class NoticeWatch {
       if (owner !== null) tell(owner.key, alert, owner.silence === null);
       tell(OPERATORS, alert, dueForOperators.has(alert));
     }
-    // An alert that this leader has never seen may have been lost with the previous leader, or in a restart of all
-    // nodes. So its notice stays open for the alert's recheck time, in which the alert can be raised again. Otherwise
-    // the webhook would be told wrongly that the alert has cleared.
-    const isOver = (key: string, { name }: Notice): boolean =>
-      this.#seen.has(key) || now.monotonicMs - this.#startedMs >= (entryOf(name)?.recheckMs ?? RECHECK_MS);
-    const cleared = [...open].filter(([key, notice]) => !seen.has(key) && isOver(key, notice));
-    this.#seen = new Set([...seen, ...cleared.map(([key]) => key)]);
+    const absent = [...open].filter(([key]) => !seenMs.has(key));
+    for (const [key, atMs] of this.#seenMs) if (open.has(key) && !seenMs.has(key)) seenMs.set(key, atMs);
+    this.#seenMs = seenMs;
+    const cleared = absent.filter(([key, notice]) => this.#isOver(notice, seenMs.get(key), now));
     return {
       raised,
       cleared: cleared.slice(0, noticesPerCommand).map(([, { id }]) => id),
       dropped: dispensable(state, hasWebhook).slice(0, noticesPerCommand),
       crowded,
     };
+  }
+
+  /** Whether the webhook may be told that an alert has cleared, which this leader last saw at `seenMs`. */
+  #isOver(notice: Notice, seenMs: number | undefined, { monotonicMs }: Instant): boolean {
+    const entry = entryOf(notice.name);
+    // An alert that this leader has never seen may have been lost with the previous leader, or in a restart of all
+    // nodes. So its notice stays open for the alert's recheck time, in which the alert can be raised again.
+    if (seenMs === undefined) return monotonicMs - this.#startedMs >= (entry?.recheckMs ?? RECHECK_MS);
+    if (!isPage(notice)) return true;
+    return entry?.mayFlap !== true || monotonicMs - seenMs >= PAGE_TIMES.flappingMs;
   }
 }
 

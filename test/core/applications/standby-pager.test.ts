@@ -156,7 +156,7 @@ test('a copy that arrives after its alert was cleared is cleared again', () => {
   tier.run(1);
   const slow = tier.queued();
   tier.alerts = [];
-  assert.deepEqual(tier.run(10), ['b raised masterFull', 'b cleared masterFull']);
+  assert.deepEqual(tier.run(30), ['b raised masterFull', 'b cleared masterFull']);
   tier.reachReceiver = ['a', 'b'];
   tier.pagers.get(LEADER)?.delivered(slow, tier.ledger.store, tier.now);
   assert.deepEqual(tier.run(10), ['a cleared masterFull']);
@@ -258,4 +258,16 @@ test('a tier that goes on after all opens its pages again', () => {
   tier.alerts = [];
   tier.run(60);
   assert.deepEqual([...tier.open], []);
+});
+
+test('a master that refuses messages in fits is one page', () => {
+  const tier = new PagedTier();
+  const refuses = alertOf('masterRefuses', aboutGroup(parseGroupKey('main/orders')), 'It is overloaded.', 0);
+  const calls = [1, 2, 3].flatMap(() => {
+    tier.alerts = [refuses];
+    const whileRaised = tier.run(4);
+    tier.alerts = [];
+    return [...whileRaised, ...tier.run(15)];
+  });
+  assert.deepEqual([calls, tier.run(6)], [['a raised masterRefuses'], ['a cleared masterRefuses']]);
 });
