@@ -53,6 +53,8 @@ export type Absence = {
   /** The alert that is currently raised. Its text is next updated at `alertDueMs`. */
   shown: { readonly cause: AlertName; readonly summary: string } | null;
   alertDueMs: number;
+  /** A cause that differs from the shown one, and has not lasted long enough to replace it. */
+  otherCause: { readonly cause: AlertName; readonly sinceMs: number } | null;
 };
 
 export const absencesOf = statePerReplica<Absence>();

@@ -3,6 +3,8 @@
  * group then survives fewer failures than it was set up for.
  */
 
+import type { AlertName } from '../../../alerts/catalogue.ts';
+import { PROMISED } from '../../../alerts/paging-times.ts';
 import { isNamed } from '../../../alerts/board.ts';
 import { aboutGroup, aboutServer } from '../../../alerts/subject.ts';
 import { LOCKED_OUT, type ServerReport, wasNotAsked } from '../../../detection/evidence.ts';
@@ -34,6 +36,19 @@ const REWORD_EVERY_MS = 1_000;
 /** A slave's absence is forgotten once it has been back this long. A flapping link thus counts as one absence. */
 const STABLE_AFTER_MS = 2_000;
 
+/** The causes that say that the line to a slave is too slow for the writes. */
+const OF_SLOW_LINE: readonly AlertName[] = ['lagging', 'outputBuffer', 'backlog', 'replTimeout'];
+/** A slave behind a slow line passes through these states in turn, as it falls behind, is dropped and resyncs. */
+const PHASES_ON_SLOW_LINE: readonly AlertName[] = [
+  ...OF_SLOW_LINE,
+  'silentLink',
+  'linkDown',
+  'resyncing',
+  'loading',
+  'catchingUp',
+  'noAnswer',
+];
+
 const acknowledges = (group: BrokerGroup, replica: ReplicaId, report: ServerReport | null): boolean =>
   report !== null &&
   isReceiving(report) &&
@@ -50,6 +65,7 @@ const newAbsence = (nowMs: number): Absence => ({
   repair: null,
   queuedMs: null,
   shown: null,
+  otherCause: null,
   alertDueMs: nowMs + ALERT_AFTER_MS,
 });
 
@@ -123,6 +139,26 @@ const isExplained = (context: Context, { key }: BrokerGroup, id: ReplicaId): boo
     .about(aboutServer(key, id))
     .some((alert) => alert.code === 'brokerRefused' || isNamed(alert, 'retained', 'cannotLoadSnapshot'));
 
+function isRefused({ evidenceStore }: Context, { key }: BrokerGroup, replica: ReplicaId): boolean {
+  return evidenceStore.of({ group: key, replica })?.newest.outcome.kind === 'refused';
+}
+
+/**
+ * An alert about a slow line gives way to another of its phases only once that has lasted as long as a warning has to
+ * last. Otherwise each phase would be a new alert, and none would get old enough to reach the operators.
+ */
+function keepsShownCause(absence: Absence, cause: AlertName, isDown: boolean, { monotonicMs }: Instant): boolean {
+  const shown = absence.shown?.cause ?? cause;
+  // The causes of endless resyncs name the setting that helps, so they replace `lagging` at once.
+  const saysMore = shown === 'lagging' && OF_SLOW_LINE.includes(cause);
+  if (shown === cause || isDown || saysMore || !OF_SLOW_LINE.includes(shown) || !PHASES_ON_SLOW_LINE.includes(cause)) {
+    absence.otherCause = null;
+    return false;
+  }
+  if (absence.otherCause?.cause !== cause) absence.otherCause = { cause, sinceMs: monotonicMs };
+  return monotonicMs - absence.otherCause.sinceMs < PROMISED.warningMs;
+}
+
 function reword(context: Context, group: BrokerGroup, slave: Replica, absence: Absence, now: Instant): void {
   const { id, endpoints } = slave;
   absence.alertDueMs = now.monotonicMs + pacedMs(context, REWORD_EVERY_MS);
@@ -132,6 +168,7 @@ function reword(context: Context, group: BrokerGroup, slave: Replica, absence: A
     return;
   }
   const { cause, advice } = diagnosis;
+  if (keepsShownCause(absence, cause, isRefused(context, group, id), now)) return;
   if (absence.shown?.cause !== cause) clearAlert(context, group, id, absence);
   const summary = ABSENCE_SUMMARIES[cause];
   absence.shown = { cause, summary };

@@ -116,6 +116,24 @@ test('a slave that reconnects and resyncs without progress is one shortage', () 
   assert.deepEqual([critical()[0]?.sinceWallMs, [...pages]], [page?.sinceWallMs, ['shortage']]);
 });
 
+test('a slave that lags and resyncs in turn keeps one warning, until it is down', () => {
+  const { servers, alerts, run } = busyGroup();
+  const ofSlave = () => alerts().filter(({ subject }) => subject.server === B1).map(({ name, sinceWallMs }) => ({ name, sinceWallMs }));
+  const slave = servers.of(B1);
+  slave.lags = true;
+  run(10_000);
+  const first = ofSlave();
+  assert.equal(first[0]?.name, 'lagging');
+  for (const isSyncing of [true, false, true, false]) {
+    slave.syncing = isSyncing;
+    run(6_000);
+    assert.deepEqual(ofSlave(), first);
+  }
+  servers.kill(B1);
+  run(3_000);
+  assert.equal(ofSlave()[0]?.name, 'noAnswer');
+});
+
 test('a group that blocks removes no slave while all of them lag', () => {
   const { tier, servers, pages, lag } = busyGroup({ policy: 'any-one', onShortage: 'block' });
   servers.of(A2).lags = true;
