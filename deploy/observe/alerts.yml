@@ -21,7 +21,7 @@ groups:
             {{ range printf "count by (name) (max by (name, node, group, broker_set, server)
             (pollux_alert_lost_idc{job=%q, lost_idc=%q, name!='idcLost'}))" $labels.job $labels.lost_idc | query | sortByLabel "name" }}
             {{- .Labels.name }}: {{ .Value }}. {{ end -}}
-            `pollux alerts` lists the consequences, each with the command that helps.
+            `pollux alerts` says what each stopped group needs.
 
       # The next four rules leave out the outages that a lost IDC has caused. PolluxCriticalAlert reports those, with `lost_idc`.
       - alert: PolluxGroupWithoutMaster

@@ -210,7 +210,7 @@ test('a page says what clients cannot do, then why, and then what to do', () => 
       exp_annotations: {
         summary:
           'Clients cannot write to 1 of the groups. IDC idc-a is lost: none of its nodes and servers answers.',
-        description: 'shortage: 1. `pollux alerts` lists the consequences, each with the command that helps.',
+        description: 'shortage: 1. `pollux alerts` says what each stopped group needs.',
       },
     },
   };

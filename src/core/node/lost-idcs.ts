@@ -2,6 +2,7 @@
  * Raises `idcLost` when neither a node nor a server of an IDC answers, and marks the other alerts that this loss has
  * caused. The alert only informs operators: the death of each master is still confirmed separately.
  */
+import { groupsSentence, waitsForIdc, wayOutSentences } from './stopped-groups.ts';
 import { IDC_TIMES, PAGING_TICK_MS } from '../alerts/paging-times.ts';
 import { type Alert, type AlertFinding, isCritical, isNamed } from '../alerts/board.ts';
 import { causeOf } from '../alerts/consequences.ts';
@@ -13,12 +14,11 @@ import type { Context } from '../leader/context.ts';
 import { counted } from '../primitives/figure-text.ts';
 import { type GroupKey, type GroupName, groupKey, type SiteName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
-import { firstNames } from '../primitives/lists.ts';
+import { publishedWaitCount } from '../promotion/write-rule.ts';
 import { majorityOf } from '../raft/quorum.ts';
-import { findGroup, findReplica } from '../state/queries.ts';
-import { requiredMembersOf } from '../state/rocketmq/acknowledgements.ts';
+import { activeSyncSet, findGroup, findReplica } from '../state/queries.ts';
 import { masterBrokerOf } from '../state/rocketmq/broker-set-queries.ts';
-import type { Broker, BrokerSet } from '../state/rocketmq/broker-set-state.ts';
+import type { Broker } from '../state/rocketmq/broker-set-state.ts';
 import { consumerWaitSentences } from '../state/rocketmq/predictions.ts';
 import { stateOfIdc } from '../state/site-moves/drill-queries.ts';
 import type { MetadataState } from '../state/state.ts';
@@ -32,7 +32,6 @@ import type { GroupFigures, ServerFigures, ServerHealth } from './server-health.
 const GROUPS_PER_TICK = 32;
 /** How often the sites of routes-only brokers are noted, and for how long a broker that has left is remembered. */
 const REGISTERED = { everyMs: 10_000, keptMs: 30_000 } as const;
-const GROUPS_NAMED = 3;
 
 export type HealthViews = {
   nodeHealth(now: Instant): NodesView;
@@ -72,10 +71,6 @@ const healthOf = (servers: readonly ServerFigures[]): ServerHealth[] => servers.
 const silenceMsOf = (nodes: readonly NodeHealth[]): number =>
   Math.min(...nodes.map(({ state, heardMsAgo }) => (state === 'silent' ? (heardMsAgo ?? Infinity) : 0)));
 
-function groupsSentence(what: string, groups: readonly GroupKey[]): string[] {
-  return groups.length === 0 ? [] : [`${what}: ${firstNames(groups, GROUPS_NAMED)}.`];
-}
-
 /** The masters of all RocketMQ sets, because consumers in a lost IDC also hold queues of sets without a broker there. */
 function rocketmqMasters({ namedSets, brokerSets }: MetadataState): (Broker | null)[] {
   const mastered = [...namedSets.values()].filter(({ addresses }) => addresses.has(0));
@@ -85,12 +80,13 @@ function rocketmqMasters({ namedSets, brokerSets }: MetadataState): (Broker | nu
   });
 }
 
-/** Whether the set's master waits for a member in another IDC, and all such members are in the lost one. */
-function waitsForIdc(set: BrokerSet, idc: SiteName): boolean {
-  const master = masterBrokerOf(set);
-  const required = master === null ? [] : requiredMembersOf(set, master);
-  const awaited = required.filter((id) => set.syncStateSet.includes(id));
-  return awaited.length > 0 && awaited.every((id) => set.brokers.get(id)?.site === idc);
+/** Whether the group's master has fewer slaves outside the lost IDC than its clients were told to wait for. */
+function missesFixedWait(state: MetadataState, key: GroupKey, idc: SiteName): boolean {
+  const group = findGroup(state, key);
+  const members = group?.kind === 'redis' && !group.watchOnly ? activeSyncSet(group)?.members : undefined;
+  if (group === null || members === undefined) return false;
+  const left = members.filter(({ replica }) => findReplica(group, replica)?.site !== idc);
+  return left.length < publishedWaitCount(group);
 }
 
 function lossMessage(
@@ -104,10 +100,16 @@ function lossMessage(
     alerts.filter((alert) => isNamed(alert, 'degraded', 'singleCopy')).map(({ subject }) => subject.group),
   );
   const affected = [...loss.affected];
+  const withoutAcknowledgement = affected.filter((key) => !stopped.has(key) && missesFixedWait(state, key, loss.idc));
+  const isAllWell = stopped.size + withoutAcknowledgement.length === 0;
   const voters = nodes.filter(({ isLearner }) => !isLearner);
   const isLastMajority = voters.filter(({ state }) => state !== 'silent').length <= majorityOf(voters.length);
   return [
-    ...(stopped.size === 0 ? ['Writes go on so far.'] : groupsSentence('Taking no writes', [...stopped])),
+    ...(isAllWell ? ['Writes go on so far.'] : groupsSentence('Taking no writes', [...stopped])),
+    ...groupsSentence(
+      'Taking writes, but acknowledging none to clients that send WAIT with a fixed count',
+      withoutAcknowledgement,
+    ),
     `IDC ${loss.idc} is lost: none of its nodes and servers answers. That affects ${counted(affected.length, 'group')}.`,
     ...groupsSentence(
       'Writing with fewer copies than the policy asks for',
@@ -115,7 +117,8 @@ function lossMessage(
     ),
     ...consumerWaitSentences(rocketmqMasters(state)),
     ...(isLastMajority ? ['The remaining nodes are the last majority: stop no other node.'] : []),
-    'Check the power and the network of the IDC. `pollux alerts` lists the consequences, each with the command that helps.',
+    'Check the power and the network of the IDC.',
+    ...wayOutSentences(state, stopped, alerts),
   ].join(' ');
 }
 

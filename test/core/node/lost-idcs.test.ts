@@ -39,7 +39,7 @@ for (const state of ['down', 'hung'] as const)
       assert.deepEqual(shown(group, node), ['>degraded', '>noAnswer', '>noAnswer', 'idcLost']);
     assert.match(
       messageOf(group),
-      /^Writes go on so far\. IDC idc-a is lost.* fewer copies .*: main\/orders\. .*last majority/,
+      /^Taking writes, but acknowledging none to .* fixed count: main\/orders\. IDC idc-a is lost.* fewer copies .*: main\/orders\. .*last majority/,
     );
     assert.equal(group.tier.alertEvents.filter((event) => /pollux-w .* idcLost/.test(event)).length, 1);
   });
@@ -47,6 +47,7 @@ for (const state of ['down', 'hung'] as const)
 test('it names a group that takes no writes, whose alert stands alone once a node of the IDC is back', () => {
   const group = loseIdcA('block');
   assert.match(messageOf(group), /Taking no writes: main\/orders\./);
+  assert.match(messageOf(group), /`pollux group set orders --on-shortage degrade --cluster main`/);
   assert.ok(shown(group).includes('>shortage'));
   group.tier.start(NODE_A);
   group.tier.run(4_000);
@@ -84,7 +85,7 @@ for (const afterMs of [15_000, 60_000])
     group.tier.crash(NODE_B);
     group.servers.kill(B1);
     group.tier.run(afterMs);
-    assert.doesNotMatch(messageOf(group), /Taking no writes/);
+    assert.match(messageOf(group), /^Writes go on so far\./);
     group.servers.of(A2).noWayTo.add(M);
     group.until(() => shown(group).includes('shortage'), 'a shortage of its own', 15_000);
   });
