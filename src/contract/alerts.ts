@@ -45,7 +45,7 @@ export const alertSchema = z.object({
   /** What happened, and the command that helps. */
   message: z.string(),
   sinceWallMs: wallMsSchema,
-  /** The `id` of the alert `idcLost` that this alert follows from. Page only for alerts without this field. */
+  /** The `id` of the alert `idcLost` or `idcsPartitioned` that this alert follows from. Page only for alerts without this field. */
   causedBy: z.string().optional(),
   /**
    * The application that the alert belongs to, in the subject's cluster. This and the next three fields are present

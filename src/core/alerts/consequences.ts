@@ -1,9 +1,9 @@
 /**
- * Decides which alerts are consequences of a lost IDC, so that one failure pages the operators only once. Such an alert
+ * Decides which alerts are consequences of a lost IDC or of a cut line, so that one failure pages the operators only once. Such an alert
  * stays raised under its own name, and gets the field `causedBy`. An alert with that field is shown beneath its cause,
  * and is not sent to the operators' pager.
  */
-import { IDC_TIMES } from './paging-times.ts';
+import { IDC_TIMES, PAGE_TIMES } from './paging-times.ts';
 import type { SiteName } from '../primitives/identifiers.ts';
 import { type Alert, isNamed } from './board.ts';
 import type { AlertName } from './catalogue.ts';
@@ -36,6 +36,30 @@ const OF_GROUPS: readonly AlertName[] = [
 /** The alerts about a server or a node that is gone. */
 const OF_HOSTS: readonly AlertName[] = ['noAnswer', 'cannotConnect', 'nameNotResolved', 'nodeSilent'];
 
+/** The alerts that a group or a broker set can get merely because the line between its servers is cut. */
+const OF_SPLIT_GROUPS: readonly AlertName[] = [
+  'shortage',
+  'tooFewInSync',
+  'noRemoteMember',
+  'takesNoWrites',
+  'masterRefuses',
+  'degraded',
+  'singleCopy',
+  'probeFails',
+];
+
+/** The alerts about a slave whose master is beyond a cut line. */
+const OF_CUT_LINKS: readonly AlertName[] = ['silentLink', 'linkDown', 'upstreamUnreachable', 'lagging'];
+
+export const mayFollowCutLine = (alert: Alert): boolean => isNamed(alert, ...OF_SPLIT_GROUPS, ...OF_CUT_LINKS);
+
+/** Whether other alerts can be listed beneath this one. */
+export const hasConsequences = (alert: Pick<Alert, 'name'>): boolean => isNamed(alert, 'idcLost', 'idcsPartitioned');
+
+/** How long the page about such an alert is delayed, so that its text names the groups that have stopped. */
+export const pageDelayMsOf = (cause: Pick<Alert, 'name'>): number =>
+  isNamed(cause, 'idcLost') ? PAGE_TIMES.idcLostMs : PAGE_TIMES.cutLineMs;
+
 export const mayFollowLostIdc = (alert: Alert): boolean => isNamed(alert, ...OF_GROUPS, ...OF_HOSTS);
 
 /** The alerts `idcLost` among `alerts`, by their IDC. */
@@ -47,10 +71,11 @@ export function lostIdcsIn(alerts: readonly Alert[]): ReadonlyMap<SiteName, Aler
 }
 
 /**
- * Returns the `causedBy` of an alert whose subject is affected by a lost IDC. That is the id of `idcLost` if a lost IDC
- * can cause this kind of alert, and the alert did not begin long before. Otherwise it is undefined.
+ * Returns the `causedBy` of an alert whose subject is affected by `cause`, a lost IDC or a cut line. That is the id of
+ * `cause` if it can cause this kind of alert, and the alert did not begin long before. Otherwise it is undefined.
  */
-export function causeOf(alert: Alert, idcLost: Alert | null): string | undefined {
-  if (idcLost === null || !mayFollowLostIdc(alert)) return undefined;
-  return idcLost.sinceWallMs - alert.sinceWallMs > IDC_TIMES.earliestMs ? undefined : idcLost.id;
+export function causeOf(alert: Alert, cause: Alert | null): string | undefined {
+  if (cause === null) return undefined;
+  const mayFollow = isNamed(cause, 'idcLost') ? mayFollowLostIdc(alert) : mayFollowCutLine(alert);
+  return mayFollow && cause.sinceWallMs - alert.sinceWallMs <= IDC_TIMES.earliestMs ? cause.id : undefined;
 }

@@ -63,13 +63,17 @@ const LONGEST_HOLD_MS = NOTICED_MS + PROMISED.alertedWithinMs;
 export const PAGE_TIMES = {
   /** A page keeps its first text. So `idcLost` waits until the failovers have ended, or are known to be blocked. */
   idcLostMs: PROMISED.pagedWithinMs,
+  /** The groups that a cut line stops have their alerts before it has, so its page hardly waits. */
+  cutLineMs: NOTICED_MS,
   /** A node that reaches the receiver again holds `idcLost` back for this time, in which it would meet a successor. */
   reconnectedMs: PROMISED.pagedWithinMs,
   /** An alert that a lost IDC could explain waits until the IDC's node would count as silent. */
   causeSuspectedMs: NOTICED_MS,
   /** If the IDC of a silent node is lost, `idcLost` is raised within this time. */
   idcJudgedMs: PROMISED.alertedWithinMs,
-  /** While an IDC is being judged, an alert that its loss could explain waits for this time. */
+  /** If two nodes have lost each other because the line is cut, `idcsPartitioned` is raised within this time. */
+  lineJudgedMs: LONGEST_HOLD_MS + CONFIRMED_MS,
+  /** While an IDC or the line is being judged, an alert that its failure could explain waits for this time. */
   causeJudgedMs: LONGEST_HOLD_MS,
   /** After every election, even a planned one, the new master is the only broker in sync until its slave has joined. */
   slaveFollowsMs: LONGEST_HOLD_MS,
@@ -78,7 +82,7 @@ export const PAGE_TIMES = {
   /** The page of an alert that may flap stays open for this time after the alert. A lasting cause raises it again sooner. */
   flappingMs: PROMISED.outageMs + PROMISED.alertedWithinMs,
   /**
-   * How long the consequences of a lost IDC are still withheld once it is back. The time is short if the IDC returned
+   * How long the consequences of a lost IDC or a cut line are still withheld once it is back. The time is short if it returned
    * before its own page was due, because the operators then know nothing of the outage.
    */
   recoveryMs: { paged: PROMISED.warningMs, unpaged: OUTAGE_TIMES.longestBreakMs },

@@ -1,6 +1,7 @@
 /** Compares the raised alerts with what the webhooks have been told, and finds each webhook's next call. */
+import { hasConsequences } from '../alerts/consequences.ts';
 import { PAGE_TIMES } from '../alerts/paging-times.ts';
-import { type Alert, isCritical, isNamed } from '../alerts/board.ts';
+import { type Alert, isCritical } from '../alerts/board.ts';
 import { entryOf, RECHECK_MS } from '../alerts/catalogue.ts';
 import { abridged, pageText } from '../alerts/page-text.ts';
 import type { Instant } from '../primitives/instant.ts';
@@ -158,12 +159,13 @@ export class NoticeWatch {
     // nodes. So its notice stays open for the alert's recheck time, in which the alert can be raised again.
     if (seenMs === undefined) return monotonicMs - this.#startedMs >= (entry?.recheckMs ?? RECHECK_MS);
     if (!isPage(notice)) return true;
+    if (this.#pages.standsForOutage(notice.alertId)) return false;
     return entry?.mayFlap !== true || monotonicMs - seenMs >= PAGE_TIMES.flappingMs;
   }
 }
 
 function withConsequences(call: WebhookCall, alerts: () => readonly Alert[]): WebhookCall {
-  if (call.event !== 'raised' || !isNamed(call.notice, 'idcLost')) return call;
+  if (call.event !== 'raised' || !hasConsequences(call.notice)) return call;
   return { ...call, consequences: consequenceLines(call.notice.alertId, alerts()) };
 }
 

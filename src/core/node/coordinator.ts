@@ -139,7 +139,7 @@ export class Coordinator {
     this.#alerts = new AlertSharing(this.#context);
     this.#nodes = new NodeWatch(this.#context, restartedMs, this.disk);
     this.#servers = new ServerHealthWatch(this.#context);
-    this.#lostIdcs = new LostIdcWatch(this.#context, this);
+    this.#lostIdcs = new LostIdcWatch(this.#context, this, (alert) => this.#partition.causeOf(alert));
     this.#partition = new IdcPartitionWatch(this.#context, this);
     this.#sharing = new EvidenceSharing(this.#context, (now) => this.#nodes.nextReport(now));
     this.discovery = new Discovery(this.#context);
@@ -215,8 +215,8 @@ export class Coordinator {
     if (!this.#watched || this.#watchesNothing !== this.isReplaced()) this.#watchAll(now);
     else if (this.#toRenew.size > 0 && !this.#watchesNothing) this.#renewTargets(now);
     this.#updateLostSites(now);
-    this.#lostIdcs.tick(now);
     this.#partition.tick(now);
+    this.#lostIdcs.tick(now);
     for (const done of this.#context.dispatcher.expire(now.monotonicMs)) this.#onControlDone(done, now);
     for (const feature of this.#features.all) feature.tick?.(now, isCurrent);
     if (now.monotonicMs - this.#lastSweepMs >= SWEEP_INTERVAL_MS) {

@@ -1,17 +1,22 @@
 /**
  * Raises `idcsPartitioned` when two IDCs run, but cannot reach each other. Their groups may go on taking writes, so no
  * other critical alert says that the clients of one IDC have lost the masters in the other. The nodes of an IDC stand in
- * for its clients. Followers time the partition too, because it usually moves the leadership.
+ * for its clients. Followers time the partition too, because it usually moves the leadership. The alerts of
+ * the groups that the cut stops are marked as its consequences.
  */
+import { causeOf, mayFollowCutLine } from '../alerts/consequences.ts';
+import { isOutage } from '../alerts/outages.ts';
+import { ReportedOutages } from '../alerts/reported-outages.ts';
+import { must } from '../primitives/assert.ts';
+import { groupsSentence, waitsForIdc, wayOutSentences } from './stopped-groups.ts';
 import { IDC_TIMES, PAGING_TICK_MS } from '../alerts/paging-times.ts';
-import { type AlertFinding, isNamed } from '../alerts/board.ts';
+import { type Alert, type AlertFinding, isCritical, isNamed } from '../alerts/board.ts';
 import { aboutIdc } from '../alerts/subject.ts';
 import type { Context } from '../leader/context.ts';
-import type { SiteName } from '../primitives/identifiers.ts';
+import type { GroupKey, SiteName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
-import { firstNames } from '../primitives/lists.ts';
-import { masterOf } from '../state/queries.ts';
-import { masterBrokerOf } from '../state/rocketmq/broker-set-queries.ts';
+import { findGroup, findReplica, masterOf } from '../state/queries.ts';
+import { findBrokerSetByKey, masterBrokerOf } from '../state/rocketmq/broker-set-queries.ts';
 import { idcsOf } from '../state/rotations/report-queries.ts';
 import type { MetadataState } from '../state/state.ts';
 import type { HealthViews } from './lost-idcs.ts';
@@ -20,7 +25,6 @@ import { type Reach, SERVER_KINDS, type ServerKind, serverReach } from './server
 
 /** A pair's score rises with each check that finds it cut, and falls with each other. So one stray answer clears nothing. */
 const SCORE = { raises: IDC_TIMES.lineCutMs / PAGING_TICK_MS, clears: 3 } as const;
-const GROUPS_NAMED = 3;
 
 type Pair = readonly [SiteName, SiteName];
 
@@ -30,19 +34,29 @@ type PairWatch = {
   readonly crossed: Set<ServerKind>;
 };
 
-function partitionMessage({ groups, brokerSets }: MetadataState, [one, other]: Pair): string {
+type Cut = {
+  readonly alert: Alert;
+  /** The groups with alerts whose servers are on both sides, and of which no server is down. */
+  readonly split: ReadonlySet<GroupKey>;
+  readonly reported: ReportedOutages;
+};
+
+function partitionMessage(state: MetadataState, [one, other]: Pair, stopped: ReadonlySet<GroupKey>, alerts: readonly Alert[]): string {
+  const { groups, brokerSets } = state;
   const cutOff = (clients: SiteName, masters: SiteName): string[] => {
     const keys = [
       ...[...groups.values()].filter((group) => masterOf(group)?.site === masters),
       ...[...brokerSets.values()].filter((set) => masterBrokerOf(set)?.site === masters),
     ].map(({ key }) => key);
-    return keys.length === 0 ? [] : [`Out of reach from ${clients}: ${firstNames(keys, GROUPS_NAMED)}.`];
+    return groupsSentence(`Out of reach from ${clients}`, keys);
   };
   return [
     `${one} and ${other} both run, but their nodes get no answer from the servers of the other IDC.`,
+    ...groupsSentence('Taking no writes', [...stopped]),
     ...cutOff(one, other),
     ...cutOff(other, one),
     'Repair the line between the IDCs; if it is up, check its load and its MTU. Restart nothing.',
+    ...wayOutSentences(state, stopped, alerts),
   ].join(' ');
 }
 
@@ -69,6 +83,9 @@ export class IdcPartitionWatch {
   readonly #views: HealthViews;
   /** One entry for each pair of IDCs. */
   readonly #watches = new Map<string, PairWatch>();
+  /** On the leader, the pairs whose alert is raised, by the id of that alert. */
+  #cuts = new Map<string, Cut>();
+  #hasPublished = false;
   #checkedMs = -Infinity;
 
   constructor(context: Context, views: HealthViews) {
@@ -77,24 +94,81 @@ export class IdcPartitionWatch {
   }
 
   tick(now: Instant): void {
+    if (!this.#context.leadership.leading) {
+      this.#cuts.clear();
+      this.#hasPublished = false;
+    }
     if (now.monotonicMs - this.#checkedMs < PAGING_TICK_MS) return;
     this.#checkedMs = now.monotonicMs;
-    const { alerts, state } = this.#context;
+    const { state } = this.#context;
     const { nodes } = this.#views.nodeHealth(now);
     if (nodes.some((node) => node.state === 'unknown')) return;
     // An evacuated IDC counts too, because its clients stay there and now need the line for every write.
     const idcs = idcsOf(state());
     const pairs = idcs.flatMap((one, at) => idcs.slice(at + 1).map((other): Pair => [one, other]));
     const cut = pairs.filter((pair) => this.#isPartitioned(pair, nodes, now));
-    if (!this.#context.leads(now)) return;
-    const findings = cut.map(
-      (pair): AlertFinding => ({
+    if (this.#context.leads(now)) this.#publish(cut, now);
+  }
+
+  /** The id of the alert about the cut line from which this alert follows, if any. */
+  causeOf(alert: Alert): string | undefined {
+    const { group: key, server } = alert.subject;
+    if (key === undefined) return undefined;
+    // A new leader keeps what its predecessor has found, until it has looked itself.
+    if (!this.#hasPublished) return alert.causedBy?.startsWith('idcsPartitioned/') ? alert.causedBy : undefined;
+    const cut = [...this.#cuts.values()].find(({ split }) => split.has(key));
+    if (cut === undefined || (isCritical(alert) && !cut.reported.isReported(key))) return undefined;
+    const group = findGroup(this.#context.state(), key);
+    const isBesideMaster =
+      server !== undefined && group !== null && findReplica(group, server)?.site === masterOf(group)?.site;
+    return isBesideMaster ? undefined : causeOf(alert, cut.alert);
+  }
+
+  #publish(pairs: readonly Pair[], now: Instant): void {
+    const { alerts, state } = this.#context;
+    const raised = pairs.length === 0 ? [] : alerts.list();
+    const found = pairs.map((pair) => ({ pair, ...this.#groupsAcross(pair, raised, now) }));
+    const findings = found.map(
+      ({ pair, stopped }): AlertFinding => ({
         name: 'idcsPartitioned',
         subject: aboutIdc(pair[0]),
-        message: partitionMessage(state(), pair),
+        message: partitionMessage(state(), pair, stopped, raised),
       }),
     );
     alerts.setAll((alert) => isNamed(alert, 'idcsPartitioned'), findings, now);
+    const before = this.#cuts;
+    this.#cuts = new Map();
+    this.#hasPublished = true;
+    for (const { pair, split, stopped } of found) {
+      const alert = must(alerts.find('idcsPartitioned', aboutIdc(pair[0])), 'the alert was just raised');
+      const reported = before.get(alert.id)?.reported ?? new ReportedOutages(alert, raised, now);
+      reported.update(alert, [...stopped], now);
+      this.#cuts.set(alert.id, { alert, split, reported });
+    }
+  }
+
+  /**
+   * The split groups, and those among them that take no writes. A broker set that waits for the other IDC counts as
+   * stopped before it has an alert, because its master may take long to report the missing slave.
+   */
+  #groupsAcross(pair: Pair, raised: readonly Alert[], now: Instant): { split: Set<GroupKey>; stopped: Set<GroupKey> } {
+    const state = this.#context.state();
+    const figures = this.#views.figures(now);
+    const isSplit = (key: GroupKey): boolean => {
+      const group = findGroup(state, key);
+      const set = group === null ? findBrokerSetByKey(state, key) : null;
+      const servers = group !== null ? figures.ofGroup(group) : set === null ? [] : figures.ofBrokerSet(set.name);
+      const isOnBothSides = pair.every((idc) => servers.some(({ health }) => health.site === idc));
+      return isOnBothSides && servers.every(({ health }) => health.state !== 'down');
+    };
+    const keysOf = (alerts: readonly Alert[]): GroupKey[] => alerts.flatMap(({ subject }) => subject.group ?? []);
+    const following = raised.filter(mayFollowCutLine);
+    const waiting = [...state.brokerSets.values()]
+      .filter((set) => pair.some((idc) => waitsForIdc(set, idc)))
+      .map(({ key }) => key);
+    const split = new Set([...new Set([...keysOf(following), ...waiting])].filter(isSplit));
+    const stopped = [...keysOf(following.filter(isOutage)), ...waiting].filter((key) => split.has(key));
+    return { split, stopped: new Set(stopped.sort()) };
   }
 
   #isPartitioned(pair: Pair, nodes: readonly NodeHealth[], now: Instant): boolean {

@@ -125,6 +125,7 @@ function lossMessage(
 export class LostIdcWatch {
   readonly #context: Context;
   readonly #views: HealthViews;
+  readonly #otherCauseOf: (alert: Alert) => string | undefined;
   /**
    * The routes-only broker sets with a broker at each site. The state forgets such a broker when it dies, so every node
    * remembers where it was. The limit of registrations bounds these maps.
@@ -136,7 +137,9 @@ export class LostIdcWatch {
   #surveyedMs = -Infinity;
   #now: Instant = { monotonicMs: 0, wallMs: 0 };
 
-  constructor(context: Context, views: HealthViews) {
+  /** `otherCauseOf` gives the `causedBy` of an alert that no lost IDC explains. */
+  constructor(context: Context, views: HealthViews, otherCauseOf: (alert: Alert) => string | undefined) {
+    this.#otherCauseOf = otherCauseOf;
     this.#context = context;
     this.#views = views;
   }
@@ -258,7 +261,8 @@ export class LostIdcWatch {
     this.#noteReported(losses);
     alerts.attribute((alert) => {
       const loss = losses.find((one) => this.#explains(one, alert));
-      return loss && causeOf(alert, alerts.find('idcLost', aboutIdc(loss.idc)));
+      if (loss === undefined) return this.#otherCauseOf(alert);
+      return causeOf(alert, alerts.find('idcLost', aboutIdc(loss.idc)));
     });
   }
 

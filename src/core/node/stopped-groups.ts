@@ -10,7 +10,7 @@ import { findBrokerSetByKey, masterBrokerOf } from '../state/rocketmq/broker-set
 import type { BrokerSet } from '../state/rocketmq/broker-set-state.ts';
 import type { MetadataState } from '../state/state.ts';
 
-export const GROUPS_NAMED = 3;
+const GROUPS_NAMED = 3;
 /** A page has room for this many commands. */
 const COMMANDS_NAMED = 2;
 

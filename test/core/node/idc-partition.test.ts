@@ -41,6 +41,27 @@ for (const cuts of [
     group.until(() => messageOf(group) === undefined, 'cleared', 10_000);
   });
 
+test('a group that the cut line blocks is listed beneath it, also by the next leader, until a server dies', () => {
+  const group = adoptedGroup({ policy: 'cross-idc', onShortage: 'block' });
+  const critical = () =>
+    group.tier
+      .loop(WITNESS)
+      .alerts()
+      .flatMap(({ name, severity, causedBy }) => (severity === 'critical' ? `${causedBy ? '>' : ''}${name}` : []))
+      .sort();
+  for (const cut of SERVERS) CUTS[cut](group);
+  group.servers.of(B1).noWayTo.add(M);
+  group.tier.run(15_000);
+  assert.match(messageOf(group) ?? '', /Taking no writes: main\/orders\..*group set orders --on-shortage degrade/);
+  assert.deepEqual(critical(), ['>shortage', 'idcsPartitioned']);
+  group.tier.input(group.leader, { kind: 'handOver' });
+  group.tier.run(15_000);
+  assert.deepEqual(critical(), ['>shortage', 'idcsPartitioned']);
+  group.servers.kill(A2);
+  group.tier.run(5_000);
+  assert.deepEqual(critical(), ['idcsPartitioned', 'shortage']);
+});
+
 test('a cut line pages for the clients that stay in an evacuated IDC', () => {
   const group = adoptedGroup();
   const idc = siteName('idc-a');

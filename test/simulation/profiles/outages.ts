@@ -79,6 +79,17 @@ async function loseIdc(life: Life, dice: Dice): Promise<void> {
   demand(pages === `idcLost/idc/${idc}`, 'the pager has one page about a lost IDC', () => pages || 'none');
 }
 
+/** Both IDCs still reach the witness. However many groups the cut blocks, the pager gets one page. */
+async function cutLine(life: Life): Promise<void> {
+  const { world } = life;
+  const [from, to] = IDCS;
+  world.perform({ kind: 'cut', from: [siteName(from)], to: [siteName(to)], bothWays: true, forMs: FAULTS_MS });
+  await world.run(FAULTS_MS - 4_000);
+  const pages = [...pagerOf(life).everOpened].join();
+  demand(pages === `idcsPartitioned/idc/${from}`, 'the pager has one page about a cut line', () => pages || 'none');
+  world.count('cutLinesPaged');
+}
+
 function faultAfterLostIdc(life: Life, dice: Dice): Promise<void> {
   cutOffIdc(life, dice);
   return life.liveThroughFaults();
@@ -225,6 +236,7 @@ const EPISODES = {
   stallReturn,
   disableServers,
   fillMaster,
+  cutLine,
 } satisfies Record<string, (life: Life, dice: Dice) => Promise<void>>;
 
 type Episode = keyof typeof EPISODES;
@@ -275,7 +287,7 @@ function drawPlan(seed: number): Plan {
     episode,
     brokers: {
       ...base.brokers,
-      groups: episode === 'loseIdc' ? groups : groups.slice(0, 1),
+      groups: episode === 'loseIdc' || episode === 'cutLine' ? groups : groups.slice(0, 1),
       lateShare: 0,
       producers: 0,
       naiveWriters: 0,
@@ -315,6 +327,7 @@ export const outages: Profile = {
     pagesOfOthers: 0.05,
     stallsAlerted: 0.01,
     lostIdcsPaged: 0.03,
+    cutLinesPaged: 0.02,
     tricklesAlerted: 0.02,
     waysOutTaken: 0.02,
     replacedBehindNarrowLine: 0.01,

@@ -50,6 +50,8 @@ const propose = (node: SimulatedNode, command: Command, then: () => void = () =>
 export class Pager {
   /** The critical incidents that the receiver has open, by the id of their alert. */
   readonly open = new Map<string, Notice>();
+  /** The ids of all critical incidents so far. */
+  readonly everOpened = new Set<string>();
   /** The sites from which no call reaches the receiver. */
   readonly sitesWithoutWay = new Set<string>();
   readonly #world: World;
@@ -118,6 +120,7 @@ export class Pager {
       if (notice.severity !== 'critical') continue;
       this.#world.note(`${node.name} pages: ${event} ${notice.alertId}: ${notice.message}`);
       this.#world.count(node.leads ? 'pagesOfLeader' : 'pagesOfOthers');
+      if (event === 'raised') this.everOpened.add(notice.alertId);
       if (event === 'raised') this.open.set(notice.alertId, notice);
       else this.open.delete(notice.alertId);
     }

@@ -316,10 +316,9 @@ test('a lost IDC is one chat message with its consequences, and a consequence th
     /1 new alert.*idc-b is lost\.\\n↳ CRITICAL: Too few slaves .*\(main\/orders\)\\n↳ WARNING: The node .*\(b\)/,
   );
   assert.equal(await messagesAt(100_000, all), 1);
-  assert.equal(await messagesAt(102_000, [shortage]), 2);
-  assert.match(chat.taken[1] ?? '', /operators: 1 resolved/);
-  assert.equal(await messagesAt(130_000, [shortage]), 3);
-  assert.match(chat.taken[2] ?? '', /CRITICAL: main\/orders: Clients cannot write\. Writes wait/);
+  assert.equal(await messagesAt(102_000, [shortage]), 1);
+  assert.equal(await messagesAt(130_000, [shortage]), 2);
+  assert.match(chat.taken[1] ?? '', /1 new alert, 1 resolved.*CRITICAL: main\/orders: Clients cannot write\. Writes wait/);
 });
 
 test('a node that reaches the receiver again waits before it sends a lost IDC', async (t) => {
