@@ -13,6 +13,7 @@ import { createRedisDriver } from '../../src/redis/redis-driver.ts';
 import { eventually, WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { type Ground, type GroundServer, isWhole, prepareGround } from '../support/ground.ts';
 import { longFile } from '../support/long.ts';
+import { startManualPager } from '../support/manual-pager.ts';
 import { polluxEntry } from '../support/pollux-process.ts';
 import { repositoryRoot } from '../support/repository.ts';
 
@@ -129,8 +130,10 @@ function highestOf(answer: string): string {
   return found.sort((one, other) => other.offset - one.offset)[0]?.server ?? '';
 }
 
-test('a fenced group is brought up by hand with pollux gone, and given back to pollux', async () => {
-  const ground = await prepareGround({ layout: [{ group: GROUP, sites: ['idc-a', 'idc-a', 'idc-b'] }] });
+test('a fenced group is brought up by hand with pollux gone, and given back to pollux', async (t) => {
+  const pager = await startManualPager('docs/guides/break-glass.md');
+  t.after(pager.close);
+  const ground = await prepareGround({ layout: [{ group: GROUP, sites: ['idc-a', 'idc-a', 'idc-b'] }], tier: pager.tier });
   try {
     const servers = ground.groups[0]?.servers ?? [];
     const of = (address: string): GroundServer => {
@@ -186,6 +189,8 @@ test('a fenced group is brought up by hand with pollux gone, and given back to p
     assert.equal((await ground.group(GROUP)).master?.address, masterAddress);
     for (const server of servers)
       assert.deepEqual(await missingOn(server, [...before, ...during, ...beside]), []);
+    await pager.judge();
+    t.diagnostic(pager.heard().join(', '));
   } finally {
     await ground.close();
   }

@@ -19,6 +19,7 @@ import {
   prepareGround,
 } from '../support/ground.ts';
 import { leftOutIf } from '../support/left-out.ts';
+import { type ManualPager, startManualPager } from '../support/manual-pager.ts';
 import { polluxEntry } from '../support/pollux-process.ts';
 import { createSites, type Sites, whyNoSites } from '../support/sites.ts';
 import { environmentOf } from '../support/tier.ts';
@@ -31,6 +32,7 @@ const QUIET = { 'orders-a': 'quiet' };
 let sites: Sites;
 let ground: Ground;
 let page: DisasterPage;
+let pager: ManualPager;
 /** What each client of the application has printed. */
 const ids = new Map<string, string[]>([...WRITERS, 'consumer'].map((client) => [client, []]));
 const idsOf = (client: string): string[] => [...(ids.get(client) ?? [])];
@@ -77,6 +79,7 @@ async function applicationWorks(): Promise<void> {
 
 async function start(): Promise<void> {
   sites = await createSites();
+  pager = await startManualPager('docs/guides/disaster.md', sites.callerAddress);
   const machineFor = (site: string, name: string) => sites.host(site, name);
   const layout = ['orders-a', 'quiet'].map((group) => ({
     group,
@@ -87,7 +90,7 @@ async function start(): Promise<void> {
     policy: 'cross-idc',
     onShortage: 'degrade',
     machineFor,
-    tier: { machineFor },
+    tier: { machineFor, ...pager.tier },
   });
   page = new DisasterPage(ground.tier, sites);
   await ground.tier.call('DELETE', '/v1/topics/orders');
@@ -106,6 +109,7 @@ describe('two sites are lost, and return', leftOutIf(await whyNoSites()), () => 
   after(async () => {
     await ground?.close();
     await sites?.close();
+    pager?.close();
   });
 
   test('a recovery is refused while the other nodes answer', async () => {
@@ -160,5 +164,11 @@ describe('two sites are lost, and return', leftOutIf(await whyNoSites()), () => 
         await ask(server, 'SMISMEMBER', 'written', ...written),
         written.map(() => 1),
       );
+  });
+
+  test('the operators got only the pages that the guide announces, and none is left open', async (t) => {
+    await pager.judge();
+    t.diagnostic(pager.heard().join(', '));
+    assert.ok(pager.heard().includes('alert.raised tierReplaced/tier'));
   });
 });
