@@ -7,8 +7,6 @@ import type { MetricsRegistry } from '../platform/metrics.ts';
 import type { GovernancePort } from '../worker/governance-port.ts';
 
 const SERVICE_METRIC_LIMITS = {
-  /** The most resources that are exported, the most blocked first. */
-  resources: 2_000,
   servicesPerTurn: 50,
   /** A scrape waits this long for a busy worker, and then uses the previous figures. */
   waitMs: 1_000,
@@ -44,7 +42,8 @@ export function serviceMeasures(
 ): () => Promise<void> {
   const refresh = async (): Promise<void> => {
     const isDue = nodeApi.status().role === 'leader' && nodeApi.state().applications.size > 0;
-    const { resources: limit, servicesPerTurn, waitMs } = SERVICE_METRIC_LIMITS;
+    const { servicesPerTurn, waitMs } = SERVICE_METRIC_LIMITS;
+    const limit = SERVICE_LIMITS.resourcesMeasured;
     const asked = isDue ? governance?.().view('serviceMeasures', { limit }) : undefined;
     const view = asked && (await Promise.race([asked, sleep(waitMs, null, { ref: false })]));
     if (view === null) return;

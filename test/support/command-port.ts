@@ -14,11 +14,14 @@ export async function openCommandPort(t: TestContext) {
     /** Older releases of Sentinel drop the field `id` of a rule. */
     keepsIds: true,
     seen: [] as string[],
+    /** The resources that had calls in the last minute. */
+    busy: [] as { resource: string; oneMinutePass?: number; oneMinuteBlock?: number }[],
   };
   const answerOf = (url: string): unknown => {
     if (url === '/basicInfo') return { machine: program.hostname };
     if (url === '/getRules?type=flow') return program.flow;
     const idle = { passQps: 0, blockQps: 0, oneMinutePass: 0, oneMinuteBlock: 0, oneMinuteException: 0 };
+    if (url === '/clusterNode?type=notZero') return program.busy.map((one) => ({ ...idle, ...one }));
     return url === '/clusterNode' ? program.seen.map((resource) => ({ resource, ...idle })) : [];
   };
   const server = createServer(async (request, response) => {

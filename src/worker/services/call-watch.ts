@@ -9,7 +9,7 @@ import {
   type ServiceMeasures,
   type ServiceMeasureViews,
 } from '../../core/applications/services/figures.ts';
-import { readingsOf } from '../../core/applications/services/host-counts.ts';
+import { countsToKeep, readingsOf } from '../../core/applications/services/host-counts.ts';
 import { SERVICE_LIMITS } from '../../core/applications/services/limits.ts';
 import {
   SERVICE_ALERT_NAMES,
@@ -22,6 +22,7 @@ import { applicationKey } from '../../core/state/applications/application.ts';
 import { type Service, type ServiceHost, serviceHostKey } from '../../core/state/applications/service.ts';
 import type { Feature, FeaturePorts } from '../feature.ts';
 import { CommandPort } from './command-port.ts';
+import { takeFairly } from '../../core/primitives/fair-limits.ts';
 
 type Ports = Pick<FeaturePorts, 'applications' | 'onBug'> & {
   readonly node: Pick<FeaturePorts['node'], 'serviceHosts' | 'raisedIds' | 'setAlerts'>;
@@ -36,7 +37,8 @@ export class CallWatch implements Feature {
   /** It is null unless this node leads. */
   #alarms: ServiceAlarms | null = null;
   #hosts = new Map<string, Watched>();
-  #services = new Map<string, Service>();
+  /** Each declared service, with the resources that its hosts have blocked lately. */
+  #services = new Map<string, { readonly service: Service; readonly blocked: ReadonlySet<string> }>();
   #judged: readonly WatchedService[] = [];
   #judgedMs = Number.NEGATIVE_INFINITY;
   #mayBeRaised = true;
@@ -65,9 +67,11 @@ export class CallWatch implements Feature {
       const { service } = application;
       if (service === undefined) return [];
       const key = applicationKey(application);
-      this.#services.set(key, service);
       const readings = (hostsOf.get(key) ?? []).map(({ reading }) => reading);
-      return { application, figures: figuresOf(service, readings) };
+      const figures = figuresOf(service, readings);
+      const blocked = figures.resources.filter((one) => one.blocked > 0).map(({ resource }) => resource);
+      this.#services.set(key, { service, blocked: new Set(blocked) });
+      return { application, figures };
     });
     const findings = this.#alarms.find(this.#judged, nowMs);
     if (findings.length > 0 || this.#mayBeRaised) await node.setAlerts(SERVICE_ALERT_NAMES, findings);
@@ -78,8 +82,9 @@ export class CallWatch implements Feature {
   async read(host: ServiceHost, checked: Result<null>): Promise<void> {
     const { brokers, onBug } = this.#ports;
     const watched = this.#hosts.get(serviceHostKey(host));
-    const service = this.#services.get(host.application);
-    if (watched === undefined || service === undefined) return;
+    const declared = this.#services.get(host.application);
+    if (watched === undefined || declared === undefined) return;
+    const { service, blocked } = declared;
     const port = new CommandPort(host, brokers.isServiceAddress);
     const counts = checked.ok ? await containBug(port.counts('busy'), onBug) : checked;
     const { reading } = watched;
@@ -87,7 +92,7 @@ export class CallWatch implements Feature {
     watched.reading = counts.ok
       ? {
           address: host.address,
-          resources: readingsOf(service, counts.value, reading.resources),
+          resources: readingsOf(service, countsToKeep(service, counts.value, blocked), reading.resources),
           problem: null,
           wasNeverRead: false,
         }
@@ -115,8 +120,10 @@ export class CallWatch implements Feature {
   }
 
   #measures(limit: number): ServiceMeasures[] {
-    const all = this.#judged.flatMap(({ figures }) => figures.resources);
-    const chosen = new Set(all.sort((one, other) => other.blocked - one.blocked).slice(0, limit));
+    const all = this.#judged.flatMap(({ application, figures }) =>
+      figures.resources.map((resource) => ({ party: applicationKey(application), resource })),
+    );
+    const chosen = new Set(takeFairly(all, limit, ({ party }) => party).map(({ resource }) => resource));
     return this.#judged.map(({ application, figures }) => ({
       application: applicationKey(application),
       owner: application.owner,

@@ -10,6 +10,7 @@ import { splitAddress } from '../../core/primitives/address.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { ServiceHost } from '../../core/state/applications/service.ts';
 import type { AddressFilter } from '../../net/inbound/address-ranges.ts';
+import { abridgedName } from '../../core/primitives/bounded-text.ts';
 
 const rulesSchema = z.array(z.record(z.string(), z.unknown()));
 const basicInfoSchema = z.object({ machine: z.string() });
@@ -27,7 +28,7 @@ const clusterNodesSchema = z.array(
     })
     .transform(
       (node): ResourceCounts => ({
-        resource: node.resource,
+        resource: abridgedName(node.resource, SERVICE_LIMITS.resourceCharacters),
         lastSecond: { passed: node.passQps, blocked: node.blockQps },
         lastMinute: {
           passed: node.oneMinutePass,

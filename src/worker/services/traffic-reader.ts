@@ -11,13 +11,14 @@ import {
   type RuleHistory,
   unrecognisedText,
 } from '../../core/applications/services/rule-history.ts';
-import { type HostTraffic, type ServiceViews, trafficOf } from '../../core/applications/services/traffic.ts';
+import { type HostTraffic, linesToKeep, type ServiceViews, trafficOf } from '../../core/applications/services/traffic.ts';
 import { type Service, type ServiceHost, serviceHostKey } from '../../core/state/applications/service.ts';
 import type { Feature, FeaturePorts } from '../feature.ts';
 import { isDoneWithin } from '../shared-results.ts';
 import { CommandPort } from './command-port.ts';
 
 type Kept = {
+  readonly application: string;
   traffic: HostTraffic;
   askedMs: number;
   /** The host's last answer about the resources of the rules in `of`. */
@@ -57,6 +58,13 @@ export class TrafficReader implements Feature {
     const nowMs = this.#ports.brokers.clock.now().monotonicMs;
     for (const [key, { askedMs }] of this.#kept)
       if (nowMs - askedMs > SERVICE_LIMITS.windowMs) this.#kept.delete(key);
+    const hosts = [...this.#kept.values()];
+    const counts = linesToKeep(hosts.map(({ application, traffic: { lines } }) => ({ application, lines })));
+    for (const [index, host] of hosts.entries()) {
+      const { lines } = host.traffic;
+      const dropped = lines.length - (counts[index] ?? 0);
+      if (dropped > 0) host.traffic = { ...host.traffic, lines: lines.slice(dropped) };
+    }
   }
 
   #refreshed(host: ServiceHost, service: Service): Kept {
@@ -72,6 +80,7 @@ export class TrafficReader implements Feature {
       unseen: null,
     };
     const kept = this.#kept.get(key) ?? {
+      application: host.application,
       traffic: unasked,
       askedMs: Number.NEGATIVE_INFINITY,
       usage: null,

@@ -2,6 +2,7 @@
 import { groupBy, sum } from '../../primitives/lists.ts';
 import type { Service } from '../../state/applications/service.ts';
 import { type ResourceReading, ruledResources } from './host-counts.ts';
+import { SERVICE_LIMITS } from './limits.ts';
 
 /** What the leader knows of one host. Both `resources` and `problem` are null until its first check has ended. */
 export type HostReading = {
@@ -48,12 +49,13 @@ export function figuresOf(service: Service, hosts: readonly HostReading[]): Serv
       openAt: atHosts.flatMap(({ address, reading }) => (reading.isBreakerOpen ? address : [])),
     };
   });
+  resources.sort((one, other) => other.blocked - one.blocked);
+  const unruled = resources.filter(({ resource, blocked }) => blocked > 0 && !ruled.has(resource));
+  const keptUnruled = new Set(unruled.slice(0, SERVICE_LIMITS.unruledPerService));
   return {
     readHosts,
     unread: hosts.filter(({ problem }) => problem !== null),
-    resources: resources
-      .filter(({ resource, blocked }) => blocked > 0 || ruled.has(resource))
-      .sort((one, other) => other.blocked - one.blocked),
+    resources: resources.filter((one) => ruled.has(one.resource) || keptUnruled.has(one)),
   };
 }
 
@@ -66,5 +68,5 @@ export type ServiceMeasures = {
   readonly resources: readonly ResourceFigures[];
 };
 
-/** `limit` is the most resources of all services together. The most blocked ones are chosen. */
+/** `limit` is the most resources of all services together. They share it, and each keeps its most blocked ones. */
 export type ServiceMeasureViews = { serviceMeasures(query: { readonly limit: number }): ServiceMeasures[] };

@@ -1,5 +1,6 @@
 /** What the leader learns from one reading of a host's counters. */
 import type { Service } from '../../state/applications/service.ts';
+import { SERVICE_LIMITS } from './limits.ts';
 
 /** Sentinel's counters of one resource at one host. */
 export type ResourceCounts = {
@@ -35,6 +36,34 @@ function isBlockedByBreaker(service: Service, now: ResourceCounts, before: Resou
   const hasPassed =
     now.lastSecond.passed > 0 || now.lastMinute.passed > before.lastMinute.passed + trialCalls;
   return flowRule.perSecond >= 1 && now.lastSecond.blocked > 0 && !hasPassed;
+}
+
+/**
+ * Selects the counters that the leader keeps of one host: those of all resources that have a rule, and a limited number
+ * of others. `blockedInService` are the resources that any host has blocked lately. They go first, because a resource's
+ * share of blocked calls is right only with the passed calls of all hosts.
+ */
+export function countsToKeep(
+  service: Service,
+  counts: readonly ResourceCounts[],
+  blockedInService: ReadonlySet<string>,
+): ResourceCounts[] {
+  const ruled = new Set(ruledResources(service));
+  const distinct = [...new Map(counts.map((one) => [one.resource, one])).values()];
+  const isBlocked = ({ resource, lastMinute }: ResourceCounts): boolean =>
+    lastMinute.blocked > 0 || blockedInService.has(resource);
+  const unruled = distinct
+    .filter(({ resource }) => !ruled.has(resource))
+    .sort(
+      (one, other) =>
+        Number(isBlocked(other)) - Number(isBlocked(one)) ||
+        other.lastMinute.blocked - one.lastMinute.blocked ||
+        other.lastMinute.passed - one.lastMinute.passed,
+    );
+  return [
+    ...distinct.filter(({ resource }) => ruled.has(resource)),
+    ...unruled.slice(0, SERVICE_LIMITS.unruledPerHost),
+  ];
 }
 
 /** `previous` is the host's previous reading, or null at its first. */

@@ -7,6 +7,13 @@ export const SERVICE_LIMITS = {
   callTimeoutMs: 2_000,
   /** It fits the counters of 6,000 resources, which is the most that Sentinel guards. */
   answerBytes: 4 * 1024 * 1024,
+  /** A longer name of a resource is abridged. Every name that a rule may have fits, even if it consists of surrogate pairs. */
+  resourceCharacters: 400,
+  /** The resources without a rule whose counters the leader keeps: of one host, and with blocked calls of one service. */
+  unruledPerHost: 100,
+  unruledPerService: 200,
+  /** The resources of all services that `/metrics` shows. */
+  resourcesMeasured: 2_000,
   /** A heartbeat shows whose an address is for this long. A successor needs longer to start at that address. */
   heartbeatProvesMs: 1_000,
   /** A host that has not answered with the service's rules for this long is forgotten, until its next heartbeat. */
@@ -27,6 +34,9 @@ export const SERVICE_LIMITS = {
   linesPerCall: 3_000,
   linesPerHost: 12_000,
   rows: 500,
+  /** The size of the kept lines of all hosts. A line counts as `lineBytes`, plus the length of its resource's name. */
+  keptLinesBytes: 64 * 1024 * 1024,
+  lineBytes: 100,
   /** A request for traffic waits this long for the hosts, and then shows what it has. */
   trafficWaitMs: 3_000,
 } as const;

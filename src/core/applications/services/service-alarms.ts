@@ -3,7 +3,6 @@
  * of each name, which lists the resources or hosts concerned.
  */
 import { type AlertFinding, alertId } from '../../alerts/board.ts';
-import { abridged } from '../../alerts/page-text.ts';
 import { SERVICE_ALERTS, type ServiceAlertName } from '../../alerts/service-alerts.ts';
 import { commandLine } from '../../primitives/command-line.ts';
 import { counted, durationText } from '../../primitives/figure-text.ts';
@@ -15,6 +14,8 @@ import { FLOW_LIMITS } from '../../topics/flows/limits.ts';
 import type { ResourceFigures, ServiceFigures } from './figures.ts';
 import { ruleOf } from './host-counts.ts';
 import { SERVICE_LIMITS } from './limits.ts';
+import { abridged } from '../../primitives/bounded-text.ts';
+import { takeFairly } from '../../primitives/fair-limits.ts';
 
 export const SERVICE_ALERT_NAMES = Object.keys(SERVICE_ALERTS) as ServiceAlertName[];
 
@@ -211,6 +212,6 @@ export class ServiceAlarms {
       findings.push(findingOf(name, application, [inheritedText(name)]));
       if (!all.has(application)) this.#inherited.delete(id);
     }
-    return findings.slice(0, FLOW_LIMITS.alerts.all);
+    return takeFairly(findings, FLOW_LIMITS.alerts.all, ({ subject }) => subject.application ?? '');
   }
 }

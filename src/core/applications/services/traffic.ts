@@ -3,6 +3,9 @@ import type { Service, ServiceHost } from '../../state/applications/service.ts';
 import { SLOW_MS } from '../../streams/session-messages.ts';
 import { ruledResources } from './host-counts.ts';
 import { SERVICE_LIMITS } from './limits.ts';
+import { abridgedName, detached } from '../../primitives/bounded-text.ts';
+import { takeFairly } from '../../primitives/fair-limits.ts';
+import { groupBy, sortedBy, sum } from '../../primitives/lists.ts';
 
 type Calls = { passed: number; blocked: number; failed: number; slow: number };
 
@@ -33,14 +36,47 @@ export type TrafficQuery = {
 const LINE = /^(\d{1,15})\|([^|]{1,500})\|(\d{1,15})\|(\d{1,15})\|(\d{1,15})\|(\d{1,15})\|(\d{1,15})/;
 
 /** Names that begin with two underscores are Sentinel's own, such as its processor load. */
-export const parseMetricLines = (text: string): MetricLine[] =>
-  text.split('\n').flatMap((line) => {
+export function parseMetricLines(text: string): MetricLine[] {
+  // The lines of one resource share one copy of its name.
+  const keptNames = new Map<string, string>();
+  const keptName = (resource: string): string => {
+    const name = keptNames.get(resource) ?? detached(abridgedName(resource, SERVICE_LIMITS.resourceCharacters));
+    keptNames.set(resource, name);
+    return name;
+  };
+  return text.split('\n', SERVICE_LIMITS.linesPerHost).flatMap((line) => {
     const [, time, resource, ...counts] = LINE.exec(line) ?? [];
     const [passed = 0, blocked = 0, ended = 0, failed = 0, meanMs = 0] = counts.map(Number);
     return resource === undefined || resource.startsWith('__')
       ? []
-      : { wallMs: Number(time), resource, passed, blocked, ended, failed, meanMs };
+      : { wallMs: Number(time), resource: keptName(resource), passed, blocked, ended, failed, meanMs };
   });
+}
+
+/** Lines are kept or dropped in blocks, because a node may hold half a million of them, and checks them every second. */
+const LINES_PER_BLOCK = 100;
+
+/** Returns how many of its newest lines each host may keep. The services share the limit. */
+export function linesToKeep(
+  hosts: readonly { readonly application: string; readonly lines: readonly MetricLine[] }[],
+): number[] {
+  const blocks = hosts.flatMap(({ application, lines }, host) =>
+    Array.from({ length: Math.ceil(lines.length / LINES_PER_BLOCK) }, (_, age) => {
+      const end = lines.length - age * LINES_PER_BLOCK;
+      const block = lines.slice(Math.max(0, end - LINES_PER_BLOCK), end);
+      const bytes = sum(block.map(({ resource }) => SERVICE_LIMITS.lineBytes + resource.length));
+      return { application, host, age, lines: block.length, bytes };
+    }),
+  );
+  const kept = takeFairly(
+    sortedBy(blocks, ({ age }) => age),
+    SERVICE_LIMITS.keptLinesBytes,
+    ({ application }) => application,
+    ({ bytes }) => bytes,
+  );
+  const byHost = groupBy(kept, ({ host }) => host);
+  return hosts.map((_, host) => sum((byHost.get(host) ?? []).map(({ lines }) => lines)));
+}
 
 /** A metric line has an underscore for each bar in a resource's name. */
 const byMetricName = <Rule>(rules: Readonly<Record<string, Rule>> = {}): ReadonlyMap<string, Rule> =>

@@ -1,6 +1,6 @@
 /** Which application owns a topic or a consumer group, and whether one may be made without an application. */
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
-import type { Application, Bounds, RateLimits, TopicGrants } from './application.ts';
+import { type Application, applicationKey, type Bounds, type RateLimits, type TopicGrants } from './application.ts';
 import { effectiveGrants } from './approved-grants.ts';
 
 /** `bounds` and `limits` are the ones set for this topic or consumer group itself. */
@@ -15,6 +15,13 @@ export type Ownership = {
   ofTopic(cluster: string, topic: string): Owned | null;
   ofConsumerGroup(cluster: string, consumerGroup: string): Owned | null;
 };
+
+/**
+ * The party towards whose share of a limit something counts (`fair-limits.ts`). Everything without an application is
+ * one party, so that nobody gains a larger share by inventing names.
+ */
+export const partyOf = (application: Application | null | undefined): string =>
+  application ? applicationKey(application) : '';
 
 /** Builds an index, so a caller keeps the result for all look-ups of one pass. */
 export function ownershipOf(applications: Iterable<Application>): Ownership {
