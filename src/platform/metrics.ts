@@ -184,7 +184,7 @@ export const METRICS = {
   },
   pollux_clients_refused_total: {
     kind: 'counter',
-    help: 'Session reports of SDK clients that the leader refused because it was at its limits.',
+    help: 'Session reports of SDK clients that the leader refused, and sessions that it evicted, because it was at its limits.',
     labels: [],
   },
   pollux_client_messages_total: {

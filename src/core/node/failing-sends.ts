@@ -14,14 +14,14 @@ import { type Application, applicationKey } from '../state/applications/applicat
 import { ownerOfTopic } from '../state/applications/grants.ts';
 import type { MetadataState } from '../state/state.ts';
 import { findTopicView, type TopicView } from '../state/topic-view.ts';
+import { takeFairly } from '../primitives/fair-limits.ts';
+import { SESSION_LIMITS } from '../sessions/limits.ts';
 
 const FAILING_LIMITS = {
   checkEveryMs: 2_000,
   /** A producer's sends have to fail for this long, and this often. That is far longer than any failover. */
   lastingMs: 60_000,
   leastFailures: 3,
-  /** The most reports that one check looks at, because it runs on the thread of consensus. */
-  reports: 2_000,
   producersNamed: 3,
 } as const;
 
@@ -134,9 +134,11 @@ export class FailingSendAlerts {
         findings.push({ name: 'sendsFail', subject, message: visibleText(messageOf(incident)) });
     }
     // A producer may name any topic, so one application could otherwise crowd out the alerts of others.
-    const shown = [...groupBy(findings, ({ subject }) => subject.application).values()]
-      .flatMap((ofApplication) => ofApplication.slice(0, OWNER_ALERT_LIMITS.perApplication))
-      .slice(0, OWNER_ALERT_LIMITS.all);
+    const applicationOf = ({ subject }: AlertFinding): string => subject.application ?? '';
+    const allowed = [...groupBy(findings, applicationOf).values()].flatMap((ofApplication) =>
+      ofApplication.slice(0, OWNER_ALERT_LIMITS.perApplication),
+    );
+    const shown = takeFairly(allowed, OWNER_ALERT_LIMITS.all, applicationOf);
     this.#context.alerts.setAll((alert) => isNamed(alert, 'sendsFail'), shown, now);
   }
 
@@ -146,7 +148,7 @@ export class FailingSendAlerts {
 
   #incidents(): ReadonlyMap<string, Incident> {
     const incidents = new Map<string, Incident>();
-    const failing = this.#sessions.failingProducers().slice(0, FAILING_LIMITS.reports);
+    const failing = this.#sessions.failingProducers(SESSION_LIMITS.failingSends);
     if (failing.length === 0) return incidents;
     const state = this.#context.state();
     const isExplained = explainerOf(this.#context.alerts.list());

@@ -23,6 +23,7 @@ import type { AppliedState } from './applied-state.ts';
 import { mayDecide } from './leader-watch.ts';
 import type { IndexedValue, OutgoingEffects, PendingRequests } from './pending-requests.ts';
 import { SessionForwards } from './session-forwards.ts';
+import { partyOfRequest } from '../sessions/client-quota.ts';
 
 /**
  * Checks a request before it is forwarded, because listeners submit user input. A node that receives a message which it
@@ -70,6 +71,8 @@ type RequestRouterParts = {
   /** Handles the request on the leader. */
   readonly decide: (requester: Requester, request: ClientRequest, now: Instant) => void;
 };
+
+const TOO_MANY_REPORTS = refused('overloaded', 'Too many reports of clients are under way on this node; try another one.');
 
 export class RequestRouter {
   readonly #parts: RequestRouterParts;
@@ -189,11 +192,10 @@ export class RequestRouter {
     }
     if (status.leader === null || requester.kind === 'peer') return refused('noLeader', NO_LEADER);
     const forwardId = takeId();
-    if (!this.#sessionForwards.add(forwardId, requester, request, now.monotonicMs))
-      return refused(
-        'overloaded',
-        'Too many reports of clients are under way on this node; try another one.',
-      );
+    const party = partyOfRequest(applied.state(), request);
+    const evicted = this.#sessionForwards.add(forwardId, requester, request, party, now.monotonicMs);
+    if (evicted === null) return TOO_MANY_REPORTS;
+    for (const other of evicted) out.answer(other, TOO_MANY_REPORTS);
     out.push({ kind: 'send', to: status.leader, message: { kind: 'forward', forwardId, request } });
     return accepted(null);
   }

@@ -5,30 +5,42 @@
 import type { Requester } from '../leader/effects.ts';
 import type { SessionRequest } from '../leader/session-requests.ts';
 import { SESSION_LIMITS } from '../sessions/limits.ts';
+import { FairQuota } from '../primitives/fair-limits.ts';
 
 export class SessionForwards {
   /** The forwarded requests by forward id, in the order of their deadlines. */
-  readonly #waiting = new Map<
-    number,
-    { readonly requester: Requester; readonly bytes: number; readonly deadlineMs: number }
-  >();
-  #bytes = 0;
+  readonly #waiting = new Map<number, { readonly requester: Requester; readonly deadlineMs: number }>();
+  readonly #requests = new FairQuota<number>();
+  readonly #bytes = new FairQuota<number>();
 
-  /** Records a forwarded request. Returns false if too many requests, or too many bytes, are waiting already. */
-  add(forwardId: number, requester: Requester, request: SessionRequest, nowMs: number): boolean {
+  /**
+   * Records a forwarded request of the application `party`. Returns the requesters that were evicted to make room for it,
+   * or null if the limits on requests and bytes have no room for it.
+   */
+  add(
+    forwardId: number,
+    requester: Requester,
+    request: SessionRequest,
+    party: string,
+    nowMs: number,
+  ): Requester[] | null {
     const bytes = JSON.stringify(request).length;
-    if (this.#waiting.size >= SESSION_LIMITS.forwards || this.#bytes + bytes > SESSION_LIMITS.forwardBytes)
-      return false;
-    this.#bytes += bytes;
-    this.#waiting.set(forwardId, { requester, bytes, deadlineMs: nowMs + SESSION_LIMITS.forwardMs });
-    return true;
+    const forCount = this.#requests.evictionsFor(party, 1, SESSION_LIMITS.forwards);
+    const forBytes = this.#bytes.evictionsFor(party, bytes, SESSION_LIMITS.forwardBytes);
+    if (forCount === null || forBytes === null) return null;
+    const evicted = [...forCount, ...forBytes].flatMap((id) => this.take(id) ?? []);
+    this.#requests.set(forwardId, party);
+    this.#bytes.set(forwardId, party, bytes);
+    this.#waiting.set(forwardId, { requester, deadlineMs: nowMs + SESSION_LIMITS.forwardMs });
+    return evicted;
   }
 
   take(forwardId: number): Requester | null {
     const waiting = this.#waiting.get(forwardId);
     if (waiting === undefined) return null;
     this.#waiting.delete(forwardId);
-    this.#bytes -= waiting.bytes;
+    this.#requests.delete(forwardId);
+    this.#bytes.delete(forwardId);
     return waiting.requester;
   }
 

@@ -8,7 +8,8 @@ export const SESSION_LIMITS = {
   bytesOpenToNewClients: 12 * 1024 * 1024,
   /**
    * Producers get a session only while less than this fraction of the limits on clients and bytes is used. That leaves
-   * room for consumers; producers also work without a session.
+   * room for consumers; producers also work without a session. An application that uses less than an equal share of this
+   * fraction is exempt.
    */
   shareOpenToProducers: 0.6,
   /** Per consumer group: the sum of all members' topics, and the number of queues. Both bound the time of a rebalance. */
@@ -20,6 +21,8 @@ export const SESSION_LIMITS = {
    */
   shareBytes: 96 * 1024,
   problemsPerSession: 8,
+  /** The most reports of failing sends that one check looks at, because it runs on the thread of consensus. */
+  failingSends: 2_000,
   /**
    * A session ends after this time without a report. A new leader collects reports for this long before it rebalances.
    */
@@ -95,7 +98,7 @@ export const POLL_LIMITS = {
 
 /** How rate limits are shared among clients. */
 export const RATE_LIMITS = {
-  /** Pairs of a client and a limit. Topics that are only smoothed get a share only below the first figure. */
+  /** Pairs of a client and a limit: for the topics that are only smoothed, and for those with a rate limit. */
   members: { smoothed: 10_000, limited: 20_000 },
   /** A client whose report is this late counts as gone. */
   lateMs: 600,

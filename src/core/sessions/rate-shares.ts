@@ -10,6 +10,7 @@ import type { MetadataState } from '../state/state.ts';
 import { type RateShare, REPORT_LIMITS } from '../streams/session-messages.ts';
 import { RATE_LIMITS, SESSION_LIMITS } from './limits.ts';
 import { type PoolMember, RatePool, termsOf } from './rate-pool.ts';
+import { FairQuota } from '../primitives/fair-limits.ts';
 
 export type RateClient = Omit<RateRequest, 'type'> & {
   /** The time after which the client reports again at the latest. */
@@ -19,8 +20,9 @@ export type RateClient = Omit<RateRequest, 'type'> & {
   readonly isRocketmqClient?: true;
 };
 
-type Place = { readonly poolKey: string; readonly pool: RatePool; readonly member: PoolMember };
-type Client = { readonly places: ReadonlyMap<string, Place>; readonly heardMs: number };
+/** A client's membership in the pool of the topic or consumer group `name`. */
+type Place = { readonly name: string; readonly poolKey: string; readonly pool: RatePool; readonly member: PoolMember };
+type Client = { readonly places: Map<string, Place>; readonly heardMs: number };
 
 export class RateShares {
   readonly #state: () => MetadataState;
@@ -28,7 +30,7 @@ export class RateShares {
   readonly #clients = new Map<string, Client>();
   readonly #changed = new Set<string>();
   #ownership: Ownership | null = null;
-  #members = 0;
+  readonly #quotas = { smoothed: new FairQuota<Place>(), limited: new FairQuota<Place>() };
   #calledMs = 0;
   #clockMs = 0;
 
@@ -54,7 +56,6 @@ export class RateShares {
       const use = uses.get(name) ?? null;
       const isNew = !pool.members.has(member);
       if (isNew) {
-        this.#members += 1;
         pool.members.add(member);
         member.share =
           use?.share ??
@@ -68,6 +69,8 @@ export class RateShares {
       this.#divide(pool, nowMs, isCollecting);
     }
     for (const [name, place] of former ?? []) if (places.get(name) !== place) this.#leave(place);
+    // A client may use the topics of several applications, so one of its places may have evicted another.
+    for (const [name, { pool, member }] of places) if (!pool.members.has(member)) places.delete(name);
     if (places.size === 0) this.#clients.delete(client.client);
     else this.#clients.set(client.client, { places, heardMs: nowMs });
   }
@@ -96,7 +99,7 @@ export class RateShares {
 
   clear(): void {
     for (const kept of [this.#pools, this.#clients, this.#changed]) kept.clear();
-    this.#members = 0;
+    for (const quota of Object.values(this.#quotas)) quota.clear();
   }
 
   /**
@@ -129,27 +132,38 @@ export class RateShares {
     const terms = owned === undefined ? null : termsOf(kind, owned.limits);
     if (owned === undefined || terms === null) return null;
     const poolKey = `${kind} ${owned.application.cluster}/${name}`;
-    const isKnown = former?.poolKey === poolKey;
-    if (!isKnown && this.#members >= RATE_LIMITS.members[terms.limit === null ? 'smoothed' : 'limited'])
-      return null;
-    const pool = this.#pools.get(poolKey) ?? new RatePool(terms);
-    this.#pools.set(poolKey, pool);
-    pool.terms = terms;
+    if (former?.poolKey === poolKey) {
+      former.pool.terms = terms;
+      return former;
+    }
     // Java's clients name no application, and others may give any name. They count towards the topic's own.
     const isOther =
       kind === 'topic' && this.#state().applications.has(`${owned.application.cluster}/${named}`);
     const application = (isOther && named) || owned.application.name;
-    return isKnown
-      ? former
-      : {
-          poolKey,
-          pool,
-          member: { client, application, use: null, presentUntilMs: Number.NEGATIVE_INFINITY, share: 0 },
-        };
+    const party = `${owned.application.cluster}/${application}`;
+    const sort = terms.limit === null ? 'smoothed' : 'limited';
+    const evictions = this.#quotas[sort].evictionsFor(party, 1, RATE_LIMITS.members[sort]);
+    if (evictions === null) return null;
+    for (const evicted of evictions) this.#evict(evicted);
+    const pool = this.#pools.get(poolKey) ?? new RatePool(terms);
+    this.#pools.set(poolKey, pool);
+    pool.terms = terms;
+    const member = { client, application, use: null, presentUntilMs: Number.NEGATIVE_INFINITY, share: 0 };
+    const place = { name, poolKey, pool, member };
+    this.#quotas[sort].set(place, party);
+    return place;
   }
 
-  #leave({ poolKey, pool, member }: Place): void {
-    this.#members -= 1;
+  #evict(place: Place): void {
+    const { client } = place.member;
+    this.#clients.get(client)?.places.delete(place.name);
+    this.#changed.add(client);
+    this.#leave(place);
+  }
+
+  #leave(place: Place): void {
+    const { poolKey, pool, member } = place;
+    for (const quota of Object.values(this.#quotas)) quota.delete(place);
     pool.members.delete(member);
     pool.hurry();
     if (pool.members.size === 0) this.#pools.delete(poolKey);

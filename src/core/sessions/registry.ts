@@ -36,10 +36,16 @@ import { listKey, type PolledList, Pollers } from './pollers.ts';
 import { RateShares } from './rate-shares.ts';
 import { type Enrolled, Roster } from './roster.ts';
 import { TopicNews } from './topic-news.ts';
+import { takeFairly } from '../primitives/fair-limits.ts';
+import { ClientQuota, type ClientUse, partyOfClient } from './client-quota.ts';
+import { partyOf } from '../state/applications/ownership.ts';
+import { ownerOfGroup } from '../state/applications/topic-access.ts';
 
 type Session = {
   readonly key: string;
   readonly cluster: ClusterName;
+  /** The application towards whose share of the limits the session counts. */
+  party: string;
   report: SessionReport;
   /** The consumer's group, and its entry in that group. Null for a producer. */
   place: { readonly roster: Roster; readonly member: Enrolled } | null;
@@ -49,6 +55,9 @@ type Session = {
   waiting: Requester | null;
   rateMarks: readonly RateMark[];
 };
+
+/** A list of members without a session, and its place. */
+type Polled = { readonly roster: Roster; readonly pollers: Pollers; readonly list: PolledList };
 
 /** What one producer reports about its failing sends to one topic. `lastMs` is the time of the last failure. */
 export type FailingProducer = FailingSends & {
@@ -80,7 +89,7 @@ const takesShares = ({ rates, ordersSeen }: SessionReport): boolean =>
 export class SessionRegistry {
   readonly #context: Pick<Context, 'state' | 'emit' | 'leads'>;
   readonly #rates: RateShares;
-  readonly #javaCallers = new JavaCallers();
+  readonly #javaCallers: JavaCallers;
   readonly #sessions = new Map<string, Session>();
   readonly #rosters = new Map<string, Roster>();
   readonly #toRebalance = new Set<Roster>();
@@ -88,7 +97,8 @@ export class SessionRegistry {
   /** Sessions whose held answer may be due. */
   readonly #toAnswer = new Set<Session>();
   readonly #totals = { producer: noOutcomes(), consumer: noOutcomes(), movedQueues: 0, refusedClients: 0 };
-  #used = { clients: 0, bytes: 0 };
+  readonly #quota = new ClientQuota<Session | Polled>((holder, refusal) => this.#evict(holder, refusal));
+  readonly #polled = new WeakMap<PolledList, Polled>();
   #news: TopicNews;
   #hasStateChanged = false;
   /**
@@ -104,6 +114,7 @@ export class SessionRegistry {
     this.#context = context;
     this.#news = new TopicNews(context.state);
     this.#rates = new RateShares(context.state);
+    this.#javaCallers = new JavaCallers(context.state);
   }
 
   request(requester: Requester, request: SessionRequest, now: Instant): void {
@@ -190,7 +201,7 @@ export class SessionRegistry {
       for (const { lists } of pollers.values())
         for (const { waiting } of lists.values()) this.#reply(waiting, LEADER_CHANGED);
     for (const kept of [this.#sessions, this.#rosters, this.#toRebalance, this.#toAnswer]) kept.clear();
-    this.#used = { clients: 0, bytes: 0 };
+    this.#quota.clear();
     this.#collectsUntilMs = null;
     this.#rates.clear();
     this.#javaCallers.clear();
@@ -205,12 +216,17 @@ export class SessionRegistry {
     );
   }
 
-  failingProducers(): FailingProducer[] {
-    const failing: FailingProducer[] = [];
-    for (const { cluster, report, heardMs } of this.#sessions.values())
-      for (const sends of report.consumer === null ? (report.failingSends ?? []) : [])
-        failing.push({ ...sends, cluster, lastMs: heardMs - sends.lastMsAgo, report });
-    return failing;
+  /** The producers' reports of failing sends. Their applications share `limit`. */
+  failingProducers(limit: number): FailingProducer[] {
+    const all: { readonly session: Session; readonly sends: FailingSends }[] = [];
+    for (const session of this.#sessions.values()) {
+      const { consumer, failingSends = [] } = session.report;
+      if (consumer === null) for (const sends of failingSends) all.push({ session, sends });
+    }
+    return takeFairly(all, limit, ({ session }) => session.party).map(({ session, sends }) => {
+      const { cluster, report, heardMs } = session;
+      return { ...sends, cluster, lastMs: heardMs - sends.lastMsAgo, report };
+    });
   }
 
   figures(): ClientFigures {
@@ -284,13 +300,19 @@ export class SessionRegistry {
       return refused('limitReached', why, { field: 'topics' });
     }
     const bytes = JSON.stringify(report).length;
-    const share = known === undefined && consumer === null ? SESSION_LIMITS.shareOpenToProducers : 1;
-    const room = this.#reserve(known === undefined ? 1 : 0, bytes - (known?.bytes ?? 0), share);
+    const party = partyOfClient(this.#context.state(), cluster, report);
+    // A session that names another application than before must not evict itself, so it grows at the former's expense.
+    const growth =
+      known === undefined
+        ? { party, clients: 1, bytes }
+        : { party: known.party, clients: 0, bytes: bytes - known.bytes };
+    const room = this.#makeRoom(growth, known === undefined && consumer === null);
     if (!room.ok) return room;
     const rateMarks = [{ atMs: nowMs, succeeded: measures.succeeded }];
     const session: Session = known ?? {
       key: sessionKey(cluster, consumer?.consumerGroup ?? '', report.session),
       cluster,
+      party,
       report,
       place: null,
       bytes,
@@ -299,6 +321,8 @@ export class SessionRegistry {
       rateMarks,
     };
     this.#count(session, report, nowMs);
+    this.#quota.record(session, { party, clients: 1, bytes });
+    session.party = party;
     session.report = report;
     session.bytes = bytes;
     session.heardMs = nowMs;
@@ -330,24 +354,40 @@ export class SessionRegistry {
     session.rateMarks = withMark(session.rateMarks, { atMs: nowMs, succeeded: measures.succeeded });
   }
 
-  /**
-   * Reserves room for clients and their reports, or refuses. New clients may use only a part of the byte limit, so that
-   * the reports of known ones can grow.
-   */
-  #reserve(clients: number, bytes: number, share: number): Result<null> {
-    const used = { clients: this.#used.clients + clients, bytes: this.#used.bytes + bytes };
-    const mostBytes = clients > 0 ? SESSION_LIMITS.bytesOpenToNewClients : SESSION_LIMITS.bytes;
-    if (used.clients <= share * SESSION_LIMITS.clients && used.bytes <= share * mostBytes) {
-      this.#used = used;
-      return accepted(null);
-    }
-    this.#totals.refusedClients += 1;
-    const why = `The leader keeps ${this.#used.clients} clients with ${this.#used.bytes} bytes of reports, and has no room for this one; \`pollux topic clients\` lists them.`;
-    return refused('limitReached', why);
+  #makeRoom(growth: ClientUse, isNewProducer: boolean): Result<null> {
+    const room = this.#quota.makeRoom(growth, isNewProducer);
+    if (!room.ok) this.#totals.refusedClients += 1;
+    return room;
   }
 
-  #release(clients: number, bytes: number): void {
-    this.#used = { clients: this.#used.clients - clients, bytes: this.#used.bytes - bytes };
+  /** An evicted client is treated like one that has fallen silent. Its next request is refused, unless there is room again. */
+  #evict(holder: Session | Polled, refusal: Result<never>): void {
+    this.#totals.refusedClients += 1;
+    if ('report' in holder) {
+      this.#reply(holder.waiting, refusal);
+      this.#end(holder);
+      return;
+    }
+    const { roster, pollers, list } = holder;
+    this.#reply(list.waiting, refusal);
+    this.#forget(roster, pollers, list);
+    pollers.forgetUnlisted();
+  }
+
+  #end(session: Session): void {
+    const { key, report, place } = session;
+    this.#sessions.delete(key);
+    this.#toAnswer.delete(session);
+    this.#quota.release(session);
+    place?.roster.enrolled.delete(report.session);
+    if (place !== null && !report.isLeaving) this.#toRebalance.add(place.roster);
+  }
+
+  #forget(roster: Roster, pollers: Pollers, list: PolledList): void {
+    const polled = this.#polled.get(list);
+    if (polled !== undefined) this.#quota.release(polled);
+    pollers.lists.delete(listKey(list.members));
+    this.#toRebalance.add(roster);
   }
 
   #rosterOf(cluster: ClusterName, name: string, nowMs: number): Roster {
@@ -382,7 +422,9 @@ export class SessionRegistry {
     const key = listKey(members);
     const known = this.#rosters.get(rosterKey(cluster, consumerGroup))?.pollers.get(topic)?.lists.get(key);
     const bytes = known?.bytes ?? JSON.stringify(members).length + this.#grantBytes(cluster, topic);
-    const room = known === undefined ? this.#reserve(members.length, bytes, 1) : accepted(null);
+    const party = partyOf(ownerOfGroup(this.#context.state(), cluster, consumerGroup));
+    const use = { party, clients: members.length, bytes };
+    const room = known === undefined ? this.#makeRoom(use, false) : accepted(null);
     if (!room.ok) {
       this.#reply(requester, room);
       return;
@@ -398,6 +440,9 @@ export class SessionRegistry {
     };
     roster.pollers.set(topic, pollers);
     pollers.lists.set(key, list);
+    const polled = this.#polled.get(list) ?? { roster, pollers, list };
+    this.#polled.set(list, polled);
+    this.#quota.record(polled, use);
     if (list.pollsMissing === 1) this.#toRebalance.add(roster);
     list.pollsMissing = Math.max(0, list.pollsMissing - 1);
     list.heardMs = nowMs;
@@ -428,16 +473,11 @@ export class SessionRegistry {
       if (session !== undefined) this.#toAnswer.add(session);
     }
     const hasNews = this.#hasStateChanged;
-    for (const [key, session] of this.#sessions) {
-      const { waiting, heardMs, report, place } = session;
+    for (const session of this.#sessions.values()) {
+      const { waiting, heardMs, report } = session;
       if (waiting !== null) {
         if (hasNews || nowMs >= heardMs + report.holdMs) this.#toAnswer.add(session);
-      } else if (this.#silentMs(session, nowMs) >= SESSION_LIMITS.silenceMs) {
-        this.#sessions.delete(key);
-        this.#release(1, session.bytes);
-        place?.roster.enrolled.delete(report.session);
-        if (place !== null && !report.isLeaving) this.#toRebalance.add(place.roster);
-      }
+      } else if (this.#silentMs(session, nowMs) >= SESSION_LIMITS.silenceMs) this.#end(session);
     }
     for (const [key, roster] of this.#rosters) {
       for (const pollers of roster.pollers.values()) this.#sweepPollers(roster, pollers, nowMs);
@@ -452,14 +492,11 @@ export class SessionRegistry {
 
   #sweepPollers(roster: Roster, pollers: Pollers, nowMs: number): void {
     const listsBefore = pollers.lists.size;
-    for (const [key, list] of pollers.lists) {
+    for (const list of pollers.lists.values()) {
       if (this.#silentMs(list, nowMs) < POLL_LIMITS.previewHoldMs) continue;
       this.#reply(list.waiting, WHOLE_TOPIC);
       list.waiting = null;
-      if (this.#silentMs(list, nowMs) < POLL_LIMITS.silenceMs) continue;
-      pollers.lists.delete(key);
-      this.#release(list.members.length, list.bytes);
-      this.#toRebalance.add(roster);
+      if (this.#silentMs(list, nowMs) >= POLL_LIMITS.silenceMs) this.#forget(roster, pollers, list);
     }
     if (pollers.lists.size < listsBefore) pollers.forgetUnlisted();
     if (pollers.endAbsences(nowMs)) this.#toRebalance.add(roster);
@@ -561,12 +598,12 @@ export class SessionRegistry {
       const isGone = isLeaving && (consumer?.runningHandlers ?? 0) === 0;
       if (!isGone && isAsked(session.cluster, consumer?.consumerGroup)) rows.push(this.#rowOf(session, now));
     }
-    let bytes = 0;
-    const cut = rows.findIndex((row) => {
-      bytes += JSON.stringify(row).length;
-      return bytes > SESSION_LIMITS.listBytes;
-    });
-    const clients = cut < 0 ? rows : rows.slice(0, cut);
+    const clients = takeFairly(
+      rows,
+      SESSION_LIMITS.listBytes,
+      (row) => partyOfClient(this.#context.state(), row.cluster, row),
+      (row) => JSON.stringify(row).length,
+    );
     const used = new Set(
       rows.map(({ cluster, consumer }) => rosterKey(cluster, consumer?.consumerGroup ?? '')),
     );

@@ -100,6 +100,17 @@ test("sends to topics that do not exist alert the producer's own application, wi
   assert.match(leader.message(), /topic typo-0 .* refused with unknownTopic/);
 });
 
+test("one application's flood of reports does not hide another's failing sends", () => {
+  const counts = { failed: 90, succeeded: 0, forMs: 90_000, lastMsAgo: 0, code: 'unknownTopic' };
+  const leader = new Leader();
+  for (let session = 0; session < 40; session += 1) {
+    const failingSends = Array.from({ length: 64 }, (_, number) => ({ topic: `typo-${number}`, ...counts }));
+    leader.world.join(`flood-${session}`, { consumer: null, application: 'billing', failingSends });
+  }
+  leader.world.run(100);
+  assert.match(leader.run(65, 'brokerFull'), /default\/shop/);
+});
+
 const EXPLANATIONS: Readonly<Record<string, (leader: Leader, isOn: boolean) => unknown>> = {
   'an outage of its master': ({ alerts, world }, isOn) =>
     alerts.set('takesNoWrites', aboutGroup(keyOf('orders-a')), isOn ? 'down' : null, world.now),

@@ -18,6 +18,7 @@ import { REQUEST, RESPONSE } from '../../wire/codes.ts';
 import { failure, notSupported, type RemotingAnswer, successBody } from '../answer.ts';
 import type { ListenerCommand, RemotingCall } from '../command.ts';
 import { textIn } from '../names.ts';
+import { detached } from '../../../core/primitives/bounded-text.ts';
 
 const LINE = /^(\S{1,255})(?: (\d{1,9}(?:\.\d{1,9})?) (true|false) (\d{1,9}(?:\.\d{1,9})?))?$/;
 const REFUSED_LINE = /^refused (\S{1,255}) (\S{1,255}) (\d{1,15}) (\d{1,15}) (\d{1,9})$/gm;
@@ -36,8 +37,9 @@ type Shares = Promise<Result<readonly RateShare[]>>;
 function usesIn(body: Buffer): Uses {
   const [names, rates]: [string[], RateUse[]] = [[], []];
   const lines = body.toString('utf8', 0, MOST_BODY_BYTES).split('\n', REPORT_LIMITS.topics);
-  for (const [, name, rate, isHeldBack, own] of lines.map((line) => LINE.exec(line) ?? [])) {
-    if (name === undefined) continue;
+  for (const [, matched, rate, isHeldBack, own] of lines.map((line) => LINE.exec(line) ?? [])) {
+    if (matched === undefined) continue;
+    const name = detached(matched);
     names.push(name);
     if (rate !== undefined)
       rates.push({ name, perSecond: Number(rate), isHeldBack: isHeldBack === 'true', share: Number(own) });
@@ -54,8 +56,8 @@ function refusedSendsIn(body: Buffer, limited: ReturnType<typeof limitedTopicsOn
     if (cluster === undefined) continue;
     reports.push({
       cluster,
-      topic,
-      host: host === OTHER_HOSTS ? null : host,
+      topic: detached(topic),
+      host: host === OTHER_HOSTS ? null : detached(host),
       messages: Number(messages),
       oneWay: Number(oneWay),
       lastMsAgo: Number(lastMsAgo),
