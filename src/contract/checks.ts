@@ -43,7 +43,7 @@ export const checkEndpoints = {
         .nullish(),
       /**
        * The number of RocketMQ's brokers, and what is wrong with their settings and ACL users or could not be read. Only the leader
-       * of a tier with such brokers has this field.
+       * of a tier with such brokers has this field. A caller who may not read brokers' settings gets only the number of findings.
        */
       brokerSettings: z
         .object({

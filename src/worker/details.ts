@@ -9,6 +9,8 @@ import {
   type BrokerConfig,
   judgeMoves,
   judgeSets,
+  summariseMoves,
+  summariseSets,
   type ReadSet,
 } from '../core/broker-config/running-brokers.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
@@ -115,7 +117,7 @@ export function detailViews(ports: DetailPorts): DetailViews {
           ? refuseSettings(holder)
           : accepted(await broker.brokerDetails(holder, brokers)),
       ),
-    judgeBrokerSets: async ({ sets }) => judgeSets(await readSets(sets)),
-    judgeSetMoves: async ({ sets }) => judgeMoves(await readSets(sets)),
+    judgeBrokerSets: async ({ sets, showsDetails }) => (showsDetails ? judgeSets : summariseSets)(await readSets(sets)),
+    judgeSetMoves: async ({ sets, showsDetails }) => (showsDetails ? judgeMoves : summariseMoves)(await readSets(sets)),
   };
 }

@@ -126,7 +126,8 @@ function lockouts(set: ReadSet): ConfigFinding[] {
   });
 }
 
-function blindSpots(sets: readonly ReadSet[]): ConfigFinding[] {
+/** `shown` turns a broker's refusal, which may name the nodes' account, into the text that the caller gets. */
+function blindSpots(sets: readonly ReadSet[], shown: (why: string) => string): ConfigFinding[] {
   const all = sets.flatMap(({ brokers }) => brokers);
   const unread = all.flatMap(({ label, config }) =>
     config.ok ? [] : { label, why: config.refusal.message },
@@ -138,17 +139,33 @@ function blindSpots(sets: readonly ReadSet[]): ConfigFinding[] {
   const findingOf = (what: string, brokers: typeof unread): ConfigFinding[] =>
     brokers[0] === undefined
       ? []
-      : [{ level: 'advice', text: `${what} on ${labelsOf(brokers)}. ${brokers[0].why}` }];
+      : [{ level: 'advice', text: `${what} on ${labelsOf(brokers)}. ${shown(brokers[0].why)}` }];
   return [...findingOf('Not checked', unread), ...findingOf('ACL users were not compared', withoutUsers)];
+}
+
+const faultsOf = (sets: readonly ReadSet[]): ConfigFinding[] => [
+  ...wrongValues(sets.flatMap(knownOf)),
+  ...sets.flatMap(lockouts),
+  ...sets.flatMap(differences),
+];
+
+const ASK_OPERATOR = "The details need an admin's token, or that of an operator without a scope.";
+
+/** Like {@link judgeSets}, for a caller who may see neither settings nor the names of ACL users. */
+export function summariseSets(sets: readonly ReadSet[]): ConfigFinding[] {
+  const byLevel = groupBy(faultsOf(sets), ({ level }) => level);
+  const counts = (['problem', 'advice'] as const).flatMap((level): ConfigFinding[] => {
+    const count = byLevel.get(level)?.length ?? 0;
+    const what = counted(count, level === 'problem' ? 'problem' : 'minor fault');
+    const text = `The settings and ACL users of RocketMQ's brokers have ${what}. ${ASK_OPERATOR}`;
+    return count === 0 ? [] : [{ level, text }];
+  });
+  return [...counts, ...blindSpots(sets, () => ASK_OPERATOR)];
 }
 
 /** The findings of `pollux doctor`, problems first. */
 export function judgeSets(sets: readonly ReadSet[]): ConfigFinding[] {
-  const found = [
-    ...wrongValues(sets.flatMap(knownOf)),
-    ...sets.flatMap(lockouts),
-    ...sets.flatMap(differences),
-  ];
+  const found = faultsOf(sets);
   const sorted = ['problem', 'advice'].flatMap((level) => found.filter((finding) => finding.level === level));
   const leftOff = sorted.length - SHOWN.findings;
   const more: ConfigFinding[] =
@@ -160,7 +177,7 @@ export function judgeSets(sets: readonly ReadSet[]): ConfigFinding[] {
           },
         ]
       : [];
-  return [...sorted.slice(0, SHOWN.findings), ...more, ...blindSpots(sets)];
+  return [...sorted.slice(0, SHOWN.findings), ...more, ...blindSpots(sets, (why) => why)];
 }
 
 /** Why the users at both ends of a move cannot be compared. Null if they can, or if the target has no ACL. */
@@ -206,5 +223,20 @@ export function judgeMoves(moves: readonly ReadSet[]): string[] {
         ({ why }) =>
           `A new master may lack ACL users, because the nodes could not compare those of ${labelsOf(uncompared)}. ${why}`,
       ),
+  ];
+}
+
+/** Like {@link judgeMoves}, for a caller who may not see the names of ACL users. It names only the broker sets. */
+export function summariseMoves(moves: readonly ReadSet[]): string[] {
+  const warningOf = (what: string, isConcerned: (move: ReadSet) => boolean): string[] => {
+    const names = moves.filter(isConcerned).map(({ name }) => name);
+    return names.length === 0 ? [] : [`${what} ${firstNames(names, SHOWN.warnings)}. ${ASK_OPERATOR}`];
+  };
+  return [
+    ...warningOf('The move locks clients out, because ACL users differ between the brokers of', (move) => moveLockout(move).length > 0),
+    ...warningOf(
+      'A new master may lack ACL users, because the nodes could not compare those of',
+      ({ brokers }) => whyUncompared(brokers) !== null,
+    ),
   ];
 }

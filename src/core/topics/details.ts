@@ -48,6 +48,9 @@ type OfTopic = { readonly places: readonly TopicPlace[] };
 /** The master comes first in `brokers`. */
 export type SetToRead = { readonly holder: Holder; readonly brokers: readonly BrokerToRead[] };
 
+/** Without `showsDetails`, the answer has neither settings nor the names of ACL users. */
+type SetsToJudge = { readonly sets: readonly SetToRead[]; readonly showsDetails: boolean };
+
 export type DetailViews = {
   topicDetails(query: OfTopic): Promise<Result<TopicDetails>>;
   consumerDetails(query: OfTopic & { readonly consumerGroup: string }): Promise<Result<ConsumerDetails>>;
@@ -55,9 +58,9 @@ export type DetailViews = {
     readonly holder: Holder;
     readonly brokers: BrokerDetails['brokers'];
   }): Promise<Result<BrokerDetails>>;
-  judgeBrokerSets(query: { readonly sets: readonly SetToRead[] }): Promise<ConfigFinding[]>;
+  judgeBrokerSets(query: SetsToJudge): Promise<ConfigFinding[]>;
   /** Each of `sets` has two brokers: the present master, and its successor. */
-  judgeSetMoves(query: { readonly sets: readonly SetToRead[] }): Promise<string[]>;
+  judgeSetMoves(query: SetsToJudge): Promise<string[]>;
 };
 
 export const NO_TOPIC_DETAILS: TopicDetails = {

@@ -1,5 +1,5 @@
 /** Has the governance worker read and compare RocketMQ's brokers, for `pollux doctor` and for the plans of moves. */
-import type { AnswerOf } from '../../contract/endpoints.ts';
+import { type AnswerOf, ENDPOINTS } from '../../contract/endpoints.ts';
 import type { BrokerToRead } from '../../core/broker-config/running-brokers.ts';
 import type { GroupName } from '../../core/primitives/identifiers.ts';
 import { sortedBy, sum } from '../../core/primitives/lists.ts';
@@ -9,8 +9,9 @@ import { setUpOf } from '../../core/state/rocketmq/set-up.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import type { SetToRead } from '../../core/topics/details.ts';
 import { inSlices, mapInSteps } from '../../platform/turns.ts';
-import type { HttpListenerPorts } from '../endpoint.ts';
+import type { Caller, HttpListenerPorts } from '../endpoint.ts';
 import type { SetMove } from './plan-warnings.ts';
+import { permitsAll } from '../../core/access/roles.ts';
 
 const labelOf = ({ name }: BrokerSet, { id, address }: Broker): string =>
   `broker ${id} of ${name} (${address})`;
@@ -36,14 +37,15 @@ function setToRead(state: MetadataState, name: GroupName): SetToRead[] {
   return [{ holder: { kind: 'rocketmq', cluster, group: name }, brokers: [...brokers.values()] }];
 }
 
-export async function checkBrokerConfigs({
-  nodeApi,
-  governance,
-}: HttpListenerPorts): Promise<AnswerOf<'checks'>['brokerSettings']> {
+/** Brokers' settings and the names of their ACL users need the same permission as `pollux broker-set show --details`. */
+const seesDetails = (caller: Caller | null): boolean =>
+  caller !== null && permitsAll(caller.grant, ENDPOINTS.brokerSetDetails.permission);
+
+export async function checkBrokerConfigs({ nodeApi, governance }: HttpListenerPorts, caller: Caller | null): Promise<AnswerOf<'checks'>['brokerSettings']> {
   const state = nodeApi.state();
   const names = [...new Set([...state.brokerSets.keys(), ...state.namedSets.keys()])];
   const sets = (await inSlices(mapInSteps(names, (name) => setToRead(state, name)))).flat();
-  const findings = await governance.view('judgeBrokerSets', { sets });
+  const findings = await governance.view('judgeBrokerSets', { sets, showsDetails: seesDetails(caller) });
   return {
     brokers: sum(sets.map(({ brokers }) => brokers.length)),
     findings: findings.ok
@@ -55,6 +57,7 @@ export async function checkBrokerConfigs({
 /** Warns of the ACL users whom these moves would lock out, and of the sets whose users cannot be compared. */
 export async function lockoutWarnings(
   { governance }: HttpListenerPorts,
+  caller: Caller | null,
   moves: readonly SetMove[],
 ): Promise<string[]> {
   const sets = moves.flatMap(({ set, to }): SetToRead[] => {
@@ -68,7 +71,7 @@ export async function lockoutWarnings(
     return [{ holder: { kind: 'rocketmq', cluster: set.cluster, group: set.name }, brokers }];
   });
   if (sets.length === 0) return [];
-  const warnings = await governance.view('judgeSetMoves', { sets });
+  const warnings = await governance.view('judgeSetMoves', { sets, showsDetails: seesDetails(caller) });
   return warnings.ok
     ? warnings.value
     : [`The ACL users of the brokers were not compared. ${warnings.refusal.message}`];

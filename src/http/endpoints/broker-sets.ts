@@ -384,7 +384,7 @@ export const brokerSetElect = serveBody(
 
 export const brokerSetElectPlan = serve(
   ENDPOINTS.brokerSetElectPlan,
-  async ({ parameters, query, ports }) => {
+  async ({ parameters, query, caller, ports }) => {
     const state = ports.nodeApi.state();
     const found = requireControlled(state, parameters.brokerSet);
     if (!found.ok) return found;
@@ -401,7 +401,7 @@ export const brokerSetElectPlan = serve(
       ...(objection === undefined
         ? []
         : [`Broker ${to.id} is elected only with --unsafe, because ${objection}.`]),
-      ...(await lockoutWarnings(ports, moves)),
+      ...(await lockoutWarnings(ports, caller, moves)),
       ...brokerSetWarnings(state, moves),
     ];
     const isInSync = set.syncStateSet.includes(to.id) && objection === undefined;

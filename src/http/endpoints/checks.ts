@@ -57,7 +57,7 @@ async function rateLimitHooks(nodeApi: NodeApi): Promise<AnswerOf<'checks'>['rat
   };
 }
 
-export const checks = serve(ENDPOINTS.checks, async ({ ports }) => {
+export const checks = serve(ENDPOINTS.checks, async ({ caller, ports }) => {
   const { nodeApi, machine, nodeAlerts, securityGaps, governance } = ports;
   const { groups, brokerSets, registrations } = nodeApi.state();
   const ofGroups = [...groups.values()];
@@ -70,7 +70,7 @@ export const checks = serve(ENDPOINTS.checks, async ({ ports }) => {
   const isLeader = nodeApi.status().role === 'leader';
   const [serverCertificates, brokerSettings] = await Promise.all([
     isLeader ? governance.serverCertificates() : undefined,
-    isLeader && registrations.size > 0 ? checkBrokerConfigs(ports) : undefined,
+    isLeader && registrations.size > 0 ? checkBrokerConfigs(ports, caller) : undefined,
   ]);
   return accepted({
     node: nodeApi.status().node,

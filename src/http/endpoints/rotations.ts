@@ -24,6 +24,7 @@ import { standingOf } from '../../core/state/site-moves/drill-queries.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import { inSlices } from '../../platform/turns.ts';
 import {
+  type Caller,
   type HttpListenerPorts,
   propose,
   readBarrier,
@@ -113,6 +114,7 @@ function planView(state: MetadataState, terms: RotationTerms, plan: Plan): Rotat
 
 async function planRotation(
   ports: HttpListenerPorts,
+  caller: Caller | null,
   terms: RotationTerms,
 ): Promise<Result<RotationPlanAnswer>> {
   const { nodeApi } = ports;
@@ -124,7 +126,7 @@ async function planRotation(
   if (!reply.ok) return reply;
   if (reply.value.kind !== 'rotationPlan') return unexpectedReply('rotationPlan', reply.value);
   const plan = planView(nodeApi.state(), terms, reply.value);
-  plan.warnings.unshift(...(await lockoutWarnings(ports, setMovesOf(nodeApi.state(), reply.value.rows))));
+  plan.warnings.unshift(...(await lockoutWarnings(ports, caller, setMovesOf(nodeApi.state(), reply.value.rows))));
   const interrupted = await inSlices(interruptedTopics(nodeApi.state()));
   const sets = new Set(
     reply.value.rows.flatMap(({ group, isBrokerSet }) => (isBrokerSet ? keyParts(group).group : [])),
@@ -146,9 +148,9 @@ const saidTo = (rotationId: string, by: string, { clock }: HttpListenerPorts) =>
 
 export const rotationPlan = serveBody(
   ENDPOINTS.rotationPlan,
-  async ({ body: { allowMissingNode, ...body }, ports }) => {
+  async ({ body: { allowMissingNode, ...body }, caller, ports }) => {
     const current = await readBarrier(ports);
-    const plan = current.ok ? await planRotation(ports, termsOf(ports.nodeApi.state(), body)) : current;
+    const plan = current.ok ? await planRotation(ports, caller, termsOf(ports.nodeApi.state(), body)) : current;
     if (plan.ok && !allowMissingNode) plan.value.obstacles.push(...missingNodes(ports));
     return plan;
   },

@@ -31,6 +31,7 @@ import {
 import type { MetadataState } from '../../core/state/state.ts';
 import { inSlices } from '../../platform/turns.ts';
 import {
+  type Caller,
   type HttpListenerPorts,
   keyOf,
   propose,
@@ -138,7 +139,7 @@ export const drillGet = serve(ENDPOINTS.drillGet, async ({ parameters: { id }, p
     : accepted(drillDetailView(state, drill));
 });
 
-async function planDrill(ports: HttpListenerPorts, request: Extract<ClientRequest, { type: 'drillPlan' }>) {
+async function planDrill(ports: HttpListenerPorts, caller: Caller | null, request: Extract<ClientRequest, { type: 'drillPlan' }>) {
   const reply = await ports.nodeApi.submit(request);
   if (!reply.ok) return reply;
   if (reply.value.kind !== 'drillPlan') return unexpectedReply('drillPlan', reply.value);
@@ -146,24 +147,24 @@ async function planDrill(ports: HttpListenerPorts, request: Extract<ClientReques
   const moves = setMovesOf(ports.nodeApi.state(), reply.value.rows);
   const planned = reply.value.rows.map(({ group }) => group);
   const warnings = [
-    ...(await lockoutWarnings(ports, moves)),
+    ...(await lockoutWarnings(ports, caller, moves)),
     ...(request.kind === 'evacuation' ? switchOffWarnings(reply.value.rows) : displacedWarnings(ports.nodeApi.state(), request.idc, planned)),
     ...brokerSetWarnings(ports.nodeApi.state(), moves),
   ];
   return accepted(warnings.length === 0 ? plan : { ...plan, warnings });
 }
 
-export const drillPlan = serveBody(ENDPOINTS.drillPlan, ({ query, body, ports }) => {
+export const drillPlan = serveBody(ENDPOINTS.drillPlan, ({ query, body, caller, ports }) => {
   const groups = body.groups?.map((name) => keyOf(query, name)) ?? null;
-  return planDrill(ports, { type: 'drillPlan', kind: body.kind, idc: siteName(body.idc), groups });
+  return planDrill(ports, caller, { type: 'drillPlan', kind: body.kind, idc: siteName(body.idc), groups });
 });
 
-export const drillBegin = serveBody(ENDPOINTS.drillBegin, async ({ query, body, by, ports }) => {
+export const drillBegin = serveBody(ENDPOINTS.drillBegin, async ({ query, body, by, caller, ports }) => {
   const { kind, parallel, resyncs, healthyMs, plan } = body;
   const idc = siteName(body.idc);
   const groups = body.groups?.map((name) => keyOf(query, name)) ?? null;
   if (plan) {
-    const planned = await planDrill(ports, { type: 'drillPlan', kind, idc, groups });
+    const planned = await planDrill(ports, caller, { type: 'drillPlan', kind, idc, groups });
     return planned.ok ? { ...planned, lookedOnly: true } : planned;
   }
   const drillId = `drill-${randomUUID()}`;

@@ -6,6 +6,8 @@ import {
   type BrokerWithConfig,
   judgeMoves,
   judgeSets,
+  summariseMoves,
+  summariseSets,
 } from '../../../src/core/broker-config/running-brokers.ts';
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
 
@@ -123,4 +125,25 @@ test('what could not be read is said, and never counts as equal', () => {
     findingsOf(broker(1, {}, withShop()), unread, SILENT),
     /^advice: Not checked on broker 3\..*\nadvice: ACL users were not compared on broker 2\./,
   );
+});
+
+test('a summary keeps the level of each finding, and names no user, setting or account', () => {
+  const wrong = { syncBrokerMetadataPeriod: '5000', allAckInSyncStateSet: 'false' };
+  const refusing: Acl = { kind: 'unread', why: 'The broker knows no account pollux-nodes.' };
+  const sets = [
+    { name: 'set-a', brokers: [broker(1, {}, withShop()), broker(2, wrong, NO_USERS)] },
+    { name: 'set-b', brokers: [broker(3, {}, withShop()), broker(4, {}, refusing)] },
+  ];
+  const lines = [...summariseSets(sets).map(({ level, text }) => `${level}: ${text}`), ...summariseMoves(sets)];
+  assert.deepEqual(
+    lines.map((line) => line.replace(/ The details need an admin's token, [a-z ]+\.$/, '')),
+    [
+      "problem: The settings and ACL users of RocketMQ's brokers have 2 problems.",
+      "advice: The settings and ACL users of RocketMQ's brokers have 1 minor fault.",
+      'advice: ACL users were not compared on broker 4.',
+      'The move locks clients out, because ACL users differ between the brokers of set-a.',
+      'A new master may lack ACL users, because the nodes could not compare those of set-b.',
+    ],
+  );
+  assert.deepEqual(summariseSets([{ name: 'set-a', brokers: [broker(1), broker(2)] }]), []);
 });

@@ -21,6 +21,10 @@ import {
 import { alertOf } from '../../support/alerts.ts';
 import { type FakeNode, fakeNode, must } from '../fake-node.ts';
 import { closeListeners, openListener } from '../listener-fixture.ts';
+import { IDLE_GOVERNANCE } from '../fake-governance.ts';
+import { type GovernancePort } from '../../../src/worker/governance-port.ts';
+import { type Role } from '../../../src/core/access/roles.ts';
+import { grantSchema } from '../../../src/core/state/state.ts';
 
 afterEach(closeListeners);
 
@@ -222,6 +226,31 @@ describe('broker sets', () => {
       await refusal('invalidRequest', `${path}/broker-a/elect`, { body: { to: 0 } });
       await refusal('unauthorized', `${path}/broker-a/elect`, { body: { to: 2 }, token: false });
       await refusal('unknownBrokerSet', `${path}/broker-b/elect`, { body: { to: 2 } });
+    });
+
+    it("shows brokers' settings and ACL users in checks and plans only to operators of the whole tier", async () => {
+      const fake = node();
+      const asked: unknown[] = [];
+      const governance: GovernancePort = {
+        ...IDLE_GOVERNANCE,
+        view: (name, query) => {
+          if ('showsDetails' in query) asked.push(query.showsDetails);
+          return IDLE_GOVERNANCE.view(name, query);
+        },
+      };
+      const { fetch } = await openListener(fake, undefined, undefined, undefined, { governance });
+      const [token = assert.fail()] = fake.store.tokens.values();
+      const detailsFor = async (role: Role | null, scope: string[] = []): Promise<unknown[]> => {
+        const grant = grantSchema.parse({ role: role ?? 'admin', scope, expiresWallMs: null });
+        fake.store.tokens.set(token.id, { ...token, grant });
+        for (const page of ['/v1/checks', `${path}/broker-a/elect-plan?to=2`])
+          await (await fetch(page, { token: role !== null })).text();
+        return asked.splice(0);
+      };
+      for (const role of ['admin', 'operator'] as const) assert.deepEqual(await detailsFor(role), [true, true]);
+      for (const role of [null, 'reader'] as const) assert.deepEqual(await detailsFor(role), [false, false]);
+      for (const role of ['owner', 'operator'] as const)
+        assert.deepEqual(await detailsFor(role, ['default/shop']), [false, false]);
     });
 
     it('plans an election without asking the leader, and says that it could not compare the users', async () => {
