@@ -23,6 +23,7 @@ const AUDITED: ReadonlySet<Permission> = new Set(['search', 'own', 'operate', 'a
  */
 const FLAGS = [
   'plan',
+  'testOnly',
   'unsafe',
   'force',
   'uncleanElection',

@@ -12,6 +12,7 @@ import { type Command, commandSchema } from '../../core/state/command.ts';
 import { accountsOf, type ServerAccounts, SHARED_ACCOUNTS } from '../../core/state/groups/accounts.ts';
 import { type HttpListenerPorts, propose, readBarrier, serve, serveBody } from '../endpoint.ts';
 import { requireServers } from './group-access.ts';
+import { auditedName } from '../../core/access/audit.ts';
 
 /** The backups that each listener is sending. They are limited, because each keeps its view of the state in memory. */
 const SENDING = new WeakMap<HttpListenerPorts, Set<Readable>>();
@@ -65,7 +66,11 @@ async function testServers(ports: HttpListenerPorts, commands: readonly Command[
       return { group, server: id, ...found };
     }),
   );
-  return { ...accepted({ refusals: [], servers: await Promise.all(tests) }), lookedOnly: true } as const;
+  const answer = accepted({ refusals: [], servers: await Promise.all(tests) });
+  // Unlike other plans, this one is audited, because the caller chooses the addresses at which the node logs in.
+  const addresses = groups.flatMap(({ replicas }) => replicas.map(({ endpoints }) => auditedName(endpoints.client)));
+  const audited = { outcome: 'done', reason: `tested the logins at ${addresses.join(', ') || 'no server'}` } as const;
+  return { ...answer, lookedOnly: true, audited } as const;
 }
 
 export const restore = serveBody(ENDPOINTS.restore, async ({ body, by, ports }) => {

@@ -5,6 +5,8 @@ import { accepted } from '../../../src/core/primitives/refusal.ts';
 import { addGroup, bootstrap, fence } from '../../core/state/ledger.ts';
 import { eventually } from '../../support/eventually.ts';
 import { closeListeners, openListener } from '../listener-fixture.ts';
+import { roomyGuard } from '../../net/inbound/roomy-guard.ts';
+import { type AuditEntry } from '../../../src/core/access/audit.ts';
 
 afterEach(closeListeners);
 
@@ -17,6 +19,21 @@ it('takes only steps of a restore, and only for its own tier', async () => {
   }
   await refusal('invalidRequest', '/v1/restore', { body: { tierId: 'another', steps: [fit] } });
   assert.deepEqual(node.submitted, []);
+});
+
+it('audits the plan of a restore with the addresses at which the node logs in', async () => {
+  const lines: AuditEntry[] = [];
+  const { fetch, node } = await openListener(undefined, undefined, undefined, undefined, {
+    guard: { ...roomyGuard(), audit: (entry) => lines.push(entry) },
+    servers: { testTakeover: async () => ({ result: 'accepted', detail: '' }) } as never,
+  });
+  const step = addGroup('saved', 7_201, { preferredMaster: null, restored: { rank: 1, lineages: [] } });
+  const answer = await fetch('/v1/restore', { body: { tierId: node.store.tierId, steps: [step], testOnly: true } });
+  assert.equal(answer.status, 200, await answer.text());
+  assert.deepEqual(
+    lines.map(({ target, outcome, reason }) => `${target} | ${outcome} | ${reason}`),
+    ['/v1/restore testOnly=true | done | tested the logins at 127.0.0.1:7201, 127.0.0.1:7202, 127.0.0.1:7203'],
+  );
 });
 
 it('sends few backups at once, and a reader that leaves frees its place', async () => {
