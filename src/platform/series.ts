@@ -3,6 +3,8 @@
  * holds the event loop for hundreds of milliseconds when the metric has a series for each server.
  */
 import { visibleText } from '../core/primitives/visible-text.ts';
+import { abridgedName } from '../core/primitives/bounded-text.ts';
+import { LIMITS } from '../core/primitives/limits.ts';
 
 export type MetricShape = {
   readonly kind: 'gauge' | 'counter' | 'histogram';
@@ -105,6 +107,7 @@ export class MetricSeries {
   }
 
   #textOf(labels: Labels): string {
-    return this.#shape.labels.map((name) => `${name}="${escaped(String(labels[name]))}"`).join(',');
+    const labelOf = (name: string): string => abridgedName(String(labels[name]), LIMITS.metricLabelCharacters);
+    return this.#shape.labels.map((name) => `${name}="${escaped(labelOf(name))}"`).join(',');
   }
 }

@@ -22,6 +22,13 @@ describe('metrics', () => {
     );
   });
 
+  it('abridge long labels, and keep their series apart', async () => {
+    const metrics = createMetrics();
+    const half = 'x'.repeat(500_000);
+    for (const middle of ['a', 'b']) metrics.set('pollux_groups', { phase: half + middle + half }, 1);
+    assert.equal(String(await metrics.page()).match(/^pollux_groups\{phase=".{1,2048}"\} 1$/gm)?.length, 2);
+  });
+
   it('show on one page what was measured', async () => {
     const metrics = createMetrics();
     metrics.set('pollux_node_term', {}, 7);

@@ -13,6 +13,7 @@ import {
 } from './client/kafka-client.ts';
 import { causeOf, consumerGroupDescribe } from './client/library.ts';
 import { isResentGroup } from './client/records.ts';
+import { sampledName } from '../sampled-names.ts';
 
 type Member = {
   readonly clientId: string;
@@ -44,7 +45,7 @@ const memberOf = (
   subscribed: readonly string[],
 ): Member => ({
   clientId,
-  name: `${clientId}@${clientHost.replace('/', '')}#${memberId.slice(-4)}`,
+  name: sampledName(`${clientId}@${clientHost.replace('/', '')}#${memberId.slice(-4)}`),
   host: clientHost.replace('/', ''),
   held,
   subscribed,

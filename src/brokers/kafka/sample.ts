@@ -15,6 +15,7 @@ import { countUnsettled } from './dead-letters/letter-log.ts';
 import type { FirstMessage, FirstMessages } from './first-messages.ts';
 import { type Group, surveyGroups, topicsOf } from './groups.ts';
 import { logOf } from './topic-log.ts';
+import { sampledName } from '../sampled-names.ts';
 
 /** `readers` are the topic's declared consumer groups. */
 type Wanted = { readonly topic: string; readonly readers: readonly string[] };
@@ -94,7 +95,7 @@ async function positionsOf(
     if (backlog > 0) agesLeft -= 1;
     const holders = plain.flatMap(({ name, held }) => (held.get(topic)?.includes(queue) ? name : []));
     positions.push({
-      consumerGroup: group.name,
+      consumerGroup: sampledName(group.name),
       backlog,
       renewals: 0,
       oldestAgeMs: first?.wallMs ? Math.max(0, Date.now() - first.wallMs) : null,
@@ -151,7 +152,7 @@ export async function sampleTopics(
         positions: positions.flatMap((ofGroup) => ofGroup[at] ?? []),
       })),
       consumerGroups: groups.map((group) => ({
-        name: group.name,
+        name: sampledName(group.name),
         deadLetters: readers.includes(group.name) ? deadLettersOf(group.name) : 0,
         plainMembers: plainMembersOf(group).map(({ name }) => name),
       })),

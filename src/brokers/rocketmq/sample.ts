@@ -44,6 +44,9 @@ import { followRewinds } from './rewinds.ts';
 import { settledOffsets } from './stored-messages.ts';
 import { readTraffic } from './traffic.ts';
 import { findVanished } from './vanished.ts';
+import { sampledName } from '../sampled-names.ts';
+import { abridgedName } from '../../core/primitives/bounded-text.ts';
+import { LIMITS } from '../../core/primitives/limits.ts';
 
 type SamplePorts = {
   readonly clock: ClockPort;
@@ -62,6 +65,9 @@ type SamplePorts = {
 
 /** For each queue of a topic, the offsets of its oldest message and of the next one that is written. */
 type Extents = ReadonlyMap<number, { readonly minOffset: number; readonly maxOffset: number }>;
+
+/** A consumer may subscribe to any name. The name of a topic that exists is never abridged. */
+const sampledTopic = (topic: string): string => abridgedName(topic, LIMITS.rocketmqTopicCharacters);
 
 class SetSampler {
   readonly #broker: AdminConnection;
@@ -241,7 +247,7 @@ class SetSampler {
     const online = await readMembers(this.#broker, name);
     if (!online.ok) return online;
     const { connectionSet, subscriptionTable, messageModel, consumeType } = online.value;
-    const subscribed = [...subscriptionTable.keys()];
+    const subscribed = [...subscriptionTable.keys()].map(sampledTopic);
     const expected = [
       ...subscribed,
       ...(declared?.topics ?? []),
@@ -260,8 +266,8 @@ class SetSampler {
     const deadLetters = await this.#deadLettersOf(name);
     if (!deadLetters.ok) return deadLetters;
     const members = connectionSet.map((client) => ({
-      clientId: client.clientId,
-      version: clientVersionText(client),
+      clientId: sampledName(client.clientId),
+      version: sampledName(clientVersionText(client)),
       report: null,
       idc: this.#ports.idcOfClient(client.clientId, client.clientAddr),
     }));
@@ -393,7 +399,10 @@ class SetSampler {
   async #producers(): Promise<SetSample['producers']> {
     const all = await readProducers(this.#broker);
     return (all.ok ? all.value : []).map((one) => ({
-      ...one,
+      producerGroup: sampledName(one.producerGroup),
+      clientId: sampledName(one.clientId),
+      address: one.address,
+      version: sampledName(one.version),
       idc: this.#ports.idcOfClient(one.clientId, one.address),
     }));
   }
@@ -432,21 +441,24 @@ class SetSampler {
     });
     if (!info.ok) return null;
     const { subscriptionSet, mqTable, mqPopTable, statusTable } = info.value;
+    // A consumer writes its report itself. One with too many entries counts as missing.
+    const topicCount = Math.max(subscriptionSet.length, Object.keys(statusTable).length);
+    if (topicCount > GOVERNANCE_LIMITS.reportedTopics || mqTable.length > GOVERNANCE_LIMITS.reportedQueues) return null;
     const handlingMs = Math.max(0, ...Object.values(statusTable).map(({ consumeRT }) => consumeRT));
     const attempts = Object.entries(statusTable).map(([topic, { consumeOKTPS, consumeFailedTPS }]) => ({
-      topic,
+      topic: sampledTopic(topic),
       perSecond: consumeOKTPS + consumeFailedTPS,
       failedPerSecond: consumeFailedTPS,
     }));
     const held = new Map<string, { topic: string; group: SetTask['set']; queues: number[] }>();
     for (const [{ topic, brokerName, queueId }, { droped }] of mqTable) {
       if (droped) continue;
-      const place = held.get(`${brokerName}/${topic}`) ?? { topic, group: groupName(brokerName), queues: [] };
+      const place = held.get(`${brokerName}/${topic}`) ?? { topic: sampledTopic(topic), group: groupName(sampledName(brokerName)), queues: [] };
       place.queues.push(queueId);
       held.set(`${brokerName}/${topic}`, place);
     }
     return {
-      subscriptions: subscriptionSet.map(({ topic, subString }) => ({ topic, expression: subString })),
+      subscriptions: subscriptionSet.map(({ topic, subString }) => ({ topic: sampledTopic(topic), expression: abridgedName(subString, GOVERNANCE_LIMITS.sampledFilterCharacters) })),
       held: mqPopTable.size > 0 ? null : [...held.values()],
       cachedMessages: mqTable.reduce((sum, [, { cachedMsgCount }]) => sum + cachedMsgCount, 0),
       ...(handlingMs > 0 ? { handlingMs } : {}),

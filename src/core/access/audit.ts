@@ -1,3 +1,4 @@
+import { abridged } from '../primitives/bounded-text.ts';
 import type { Role } from './roles.ts';
 
 /**
@@ -21,7 +22,7 @@ export type AuditedAction = {
 export type AuditEntry = Actor & AuditedAction;
 
 /**
- * The length limits of an audit line's target. Each name is truncated separately, so that a long name cannot push
+ * The length limits of an audit line's target, which also apply to its reason and its caller's name. Each name is truncated separately, so that a long name cannot push
  * another name out of the line. A line has room for all ids of a request, unless it is a denial, which anybody can cause.
  */
 const TARGET_CHARACTERS = { perName: 256, inAll: 32_768, ofDenial: 8_192 } as const;
@@ -84,6 +85,8 @@ export function auditLogOf({ write, after }: Ports): (entry: AuditEntry) => void
       event: 'audit',
       ...entry,
       ...(entry.target && { target: entry.target.slice(0, characters) }),
+      ...(entry.reason && { reason: abridged(entry.reason, characters) }),
+      who: entry.who && abridged(entry.who, TARGET_CHARACTERS.perName),
     });
   };
 }

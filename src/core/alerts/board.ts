@@ -15,6 +15,8 @@ import {
 } from './catalogue.ts';
 import type { AlertCode } from './released.ts';
 import { type AlertSubject, subjectKey } from './subject.ts';
+import { abridged } from '../primitives/bounded-text.ts';
+import { LIMITS } from '../primitives/limits.ts';
 
 /** The cause that the message of an alert about a backlog names. Other alerts have none. */
 type Explained = { readonly backlogCause?: Cause };
@@ -116,7 +118,8 @@ export class AlertBoard {
     const { severity, code = 'deviation' }: AlertEntry = ALERTS[name];
     const sinceWallMs = before?.alert.sinceWallMs ?? now.wallMs;
     const id = alertId(name, subject);
-    const alert = { id, name, severity, code, subject, message, sinceWallMs, ...explainedBy(backlogCause) };
+    const text = abridged(message, LIMITS.alertCharacters);
+    const alert = { id, name, severity, code, subject, message: text, sinceWallMs, ...explainedBy(backlogCause) };
     this.#put(withCause(alert, before === undefined ? this.#causeOf(alert) : before.alert.causedBy));
     return before?.inheritedUntilMs !== null;
   }

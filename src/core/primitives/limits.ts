@@ -123,6 +123,10 @@ export const LIMITS = {
   alertsShared: 256,
   /** The most severe alerts that a list and `/metrics` show. */
   alertsListed: 3_000,
+  /** An alert's message may quote clients and brokers. A longer one is abridged. */
+  alertCharacters: 4_000,
+  /** The value of a label in `/metrics`. A longer one is abridged. */
+  metricLabelCharacters: 2_048,
   /** Actions that a node carries out for the leader and whose results it still awaits. */
   actionsRelayed: 4_096,
   replicasPerGroup: 9,

@@ -19,6 +19,7 @@ import type { GroupPart, JoinedGroup, JoinedMember } from './consumer-groups.ts'
 import { TAKEOVER_TEXTS } from './flows/lost-idcs.ts';
 import { GOVERNANCE_LIMITS } from './limits.ts';
 import type { SampledQueue } from './samples.ts';
+import { abridged } from '../primitives/bounded-text.ts';
 
 /** The most names that one message lists. */
 const ITEMS_NAMED = 8;
@@ -124,7 +125,7 @@ export class ConsumerAlerts {
     this.#losses = losses;
     const byName = new Map<string, SampledAlert[]>();
     for (const alert of groups.flatMap((group) => this.#ofGroup(group)))
-      pushTo(byName, alert.name, { ...alert, message: visibleText(alert.message).slice(0, LONGEST_MESSAGE) });
+      pushTo(byName, alert.name, { ...alert, message: abridged(visibleText(alert.message), LONGEST_MESSAGE) });
     return [...byName.values()].flatMap(limited);
   }
 

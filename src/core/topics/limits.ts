@@ -109,6 +109,12 @@ export const GOVERNANCE_LIMITS = {
   queuesPerJob: 500,
   backlogPage: { queues: 2_000, masters: 64 },
   clientsListed: 5_000,
+  /** Stock clients choose their ids, their groups' names and their filters. A sample abridges longer ones. */
+  sampledNameCharacters: 512,
+  sampledFilterCharacters: 4_096,
+  /** The topics and the queues in the report of one RocketMQ consumer. */
+  reportedTopics: 1_024,
+  reportedQueues: 65_536,
   /** How long a condition must last to raise an alert: two rebalance periods of a stock consumer. */
   confirmMs: 40_000,
   alertsPerName: 32,

@@ -17,6 +17,7 @@ import { closeListeners } from '../../http/listener-fixture.ts';
 import { workerParts } from '../../worker/sampling/worker-parts.ts';
 import { PLAIN } from './admin-broker.ts';
 import { commandsAt, twoSets } from './two-sets.ts';
+import { type SetSample } from '../../../src/core/topics/samples.ts';
 
 async function sampling(t: TestContext) {
   const sets = await twoSets(t);
@@ -109,4 +110,22 @@ test("a member in a lost IDC is not asked for its report, which would block one 
   node.alertRows = [idcLostAlert(IDC_B, clock.now().wallMs)];
   await sample();
   assert.equal(master.count(ADMIN_REQUEST.getConsumerRunningInfo), 1);
+});
+
+test('a sample abridges what a consumer says of itself, and drops a report of too many topics', async (t) => {
+  const { master, sample } = await sampling(t);
+  const long = 'x'.repeat(100_000);
+  const attempts = { consumeOKTPS: 1 };
+  master.consumers.set('billing', [
+    { clientId: 'one', holds: [BROKER_A] },
+    { clientId: long, holds: [] },
+  ]);
+  master.statusTable = { [long]: attempts };
+  const membersIn = ({ groups }: SetSample) => groups.find(({ name }) => name === 'billing')?.members ?? [];
+  const members = membersIn(await sample());
+  assert.deepEqual([members.length, members[0]?.report?.attempts?.length], [2, 1]);
+  assert.ok(JSON.stringify(members).length < 3_000);
+  const topics = Array.from({ length: GOVERNANCE_LIMITS.reportedTopics + 1 }, (_, number) => `t${number}`);
+  master.statusTable = Object.fromEntries(topics.map((topic) => [topic, attempts]));
+  assert.equal(membersIn(await sample())[0]?.report, null);
 });

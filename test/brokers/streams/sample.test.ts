@@ -53,6 +53,15 @@ describe('backlogs', () => {
     );
   });
 
+  it('abridge the name of a consumer group that a stock client has created', async (t) => {
+    const { a, port } = await sampled(t);
+    await fill(a, queue(0), 5);
+    await readUpTo(a, queue(0), 'group-'.padEnd(100_000, 'x'), 2);
+    const [group] = given(await port.backlogs(ALL)).backlogs[0]?.consumerGroups ?? [];
+    assert.equal(group?.unread, 3);
+    assert.ok(group.consumerGroup.length <= GOVERNANCE_LIMITS.sampledNameCharacters);
+  });
+
   it('count the undeclared queues that the leader has noted with their topic', async (t) => {
     const { a, port, declare } = await sampled(t);
     declare('billing', 'finance');

@@ -18,3 +18,12 @@ test('a flood of denials is summarised, loses no count, and hides no change', ()
     100_000,
   );
 });
+
+test("a caller's name and a reason of any length leave a short line", () => {
+  const lines: object[] = [];
+  const audit = auditLogOf({ write: (line) => lines.push(line), after: () => undefined });
+  const long = 'x'.repeat(1_000_000);
+  audit({ who: long, role: null, address: '10.0.0.1', operation: 'POST', outcome: 'denied', reason: long });
+  assert.equal(lines.length, 1);
+  assert.ok(JSON.stringify(lines).length < 9_000);
+});

@@ -25,6 +25,12 @@ test('an alert is raised once, keeps its start time, shows its newest text, and 
   assert.deepEqual([board.list(), events], [[], ['alertRaised held', 'alertCleared held']]);
 });
 
+test('a message of any length is abridged, and keeps its command', () => {
+  const { board } = recordingBoard();
+  board.raise('held', GROUP, `${'x'.repeat(1_000_000)} See: pollux status`, at(1));
+  assert.match(board.list()[0]?.message ?? '', /^x{1,2000}…x{1,2000} See: pollux status$/);
+});
+
 test('each server has an alert of its own, and so has a broker set that is named like a group', () => {
   const { board } = recordingBoard();
   board.raise('noAnswer', aboutServer(KEY, A2), 'a2', at(1));

@@ -41,6 +41,7 @@ import {
   streamsReply,
 } from './scripts.ts';
 import { type Unread, UnreadCounter } from './unread-counter.ts';
+import { sampledName } from '../../sampled-names.ts';
 
 type Ports = {
   readonly session: MasterSession;
@@ -266,6 +267,15 @@ async function readOverdue(session: MasterSession): Promise<Result<(topic: strin
   return accepted((topic) => byTopic.get(topic) ?? (late.length < oldest ? 0 : null));
 }
 
+/** Any client of the server may create a consumer group or a consumer, with a name of any length. */
+const withSampledNames = (group: GroupRow): GroupRow => ({
+  ...group,
+  name: sampledName(group.name),
+  claimant: group.claimant && sampledName(group.claimant),
+  session: group.session && sampledName(group.session),
+  plainReaders: group.plainReaders?.map(sampledName) ?? null,
+});
+
 /** Reads the Streams of these topics. A topic fails if one of its keys holds something else than a Stream. */
 async function findTopics({ session, isRequest }: Ports, topics: readonly WantedTopic[]) {
   const wanted = topics.map(({ topic, declaredGroups, furtherQueues = [] }) => {
@@ -298,8 +308,10 @@ async function findTopics({ session, isRequest }: Ports, topics: readonly Wanted
         });
         return [];
       }
-      streams.push({ queue, key, row });
-      for (const { name } of row.groups) names.add(name);
+      const groups = row.groups.map(withSampledNames);
+      // `storageOf` recognises a missing Stream by the identity of its row.
+      streams.push({ queue, key, row: row === NO_STREAM ? row : { ...row, groups } });
+      for (const { name } of groups) names.add(name);
     }
     return [{ topic, streams, names: [...names].sort() }];
   });
