@@ -5,10 +5,9 @@ import type { ClockPort } from '../core/node/ports.ts';
 import type { FlowRow } from '../core/topics/flows/views.ts';
 import type { MetricsRegistry } from '../platform/metrics.ts';
 import type { GovernancePort } from '../worker/governance-port.ts';
+import { FLOW_LIMITS } from '../core/topics/flows/limits.ts';
 
 const FLOW_METRIC_LIMITS = {
-  /** The most flows that are read, the worst first. */
-  flows: 2_000,
   flowsPerTurn: 200,
   /** Scrapes within this time share one answer of the worker. */
   cachedMs: 2_000,
@@ -63,7 +62,7 @@ export function flowMeasures(
   };
   const refresh = async (): Promise<void> => {
     const isDue = nodeApi.status().role === 'leader' && nodeApi.state().applications.size > 0;
-    const list = isDue ? await governance?.().view('flowList', { limit: FLOW_METRIC_LIMITS.flows }) : null;
+    const list = isDue ? await governance?.().view('flowList', { limit: FLOW_LIMITS.measured, isLimitShared: true }) : null;
     setting = list?.ok ? set(list.value.flows, list.value.leftOff) : set([], 0);
     await setting;
     asked.isDone = true;

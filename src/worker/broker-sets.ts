@@ -8,7 +8,7 @@ import { SAMPLED_ALERTS, type SampledAlert } from '../core/leader/session-reques
 import { type GroupName, groupKey } from '../core/primitives/identifiers.ts';
 import { sum } from '../core/primitives/lists.ts';
 import { SETTING_ALERTS, type SettingAlert } from '../core/topics/broker-settings.ts';
-import { ConsumerAlerts, limited } from '../core/topics/consumer-alerts.ts';
+import { ConsumerAlerts } from '../core/topics/consumer-alerts.ts';
 import { type JoinedGroup, joinGroups } from '../core/topics/consumer-groups.ts';
 import { LastingAlerts } from '../core/topics/lasting.ts';
 import { GOVERNANCE_LIMITS } from '../core/topics/limits.ts';
@@ -17,6 +17,7 @@ import type { Feature, FeaturePorts } from './feature.ts';
 import type { RemoteNode } from './job-ports.ts';
 import type { AlertContext, WatchedSet } from './ports.ts';
 import type { SharedResults } from './shared-results.ts';
+import { limited } from '../core/topics/limited-alerts.ts';
 
 /** The usual interval between two evaluations of the samples. An evaluation also needs a new result. */
 const JUDGE_EVERY_MS = 5_000;
@@ -71,9 +72,7 @@ export class BrokerSetGovernance implements Feature {
     brokers,
     applications,
   }: Pick<FeaturePorts, 'node' | 'results' | 'brokers' | 'applications'>) {
-    this.#consumerAlerts = new ConsumerAlerts(
-      ({ cluster, name }) => applications().ofConsumerGroup(cluster, name) !== null,
-    );
+    this.#consumerAlerts = new ConsumerAlerts(applications);
     this.#node = node;
     this.#results = results;
     this.#nowMs = () => brokers.clock.now().monotonicMs;

@@ -11,7 +11,7 @@ import { must } from '../core/primitives/assert.ts';
 import { clusterName, topicName } from '../core/primitives/identifiers.ts';
 import { accepted, type Result } from '../core/primitives/refusal.ts';
 import type { Closing, ClosingCheck } from '../core/topics/closings.ts';
-import { limited } from '../core/topics/consumer-alerts.ts';
+import { limited } from '../core/topics/limited-alerts.ts';
 import type { Side } from '../core/topics/sides.ts';
 import type { Feature, FeaturePorts } from './feature.ts';
 
@@ -47,7 +47,7 @@ type Watched = {
   failure: { readonly sinceMs: number; readonly message: string } | null;
 };
 
-type Ports = Pick<FeaturePorts, 'node' | 'mirror' | 'brokers' | 'withBrokers' | 'onBug'>;
+type Ports = Pick<FeaturePorts, 'node' | 'mirror' | 'brokers' | 'withBrokers' | 'onBug' | 'applications'>;
 
 const firstPlace = ({ places }: Side) => must(places[0], 'a side has a place');
 const keyOf = (side: Side): string => `${side.kind} ${placeKey(firstPlace(side))}`;
@@ -89,9 +89,10 @@ export class ClosingWatch implements Feature {
     this.#mayBeRaised ||= !isLeader;
     if (!isLeader) return;
     this.#beginDueChecks();
+    const ownership = this.#ports.applications();
     const alerts = [
-      ...limited([...this.#watched.values()].flatMap((one) => this.#alertsOf(one))),
-      ...limited([...this.#stillClosed.values()].map(({ alert }) => alert)),
+      ...limited([...this.#watched.values()].flatMap((one) => this.#alertsOf(one)), ownership),
+      ...limited([...this.#stillClosed.values()].map(({ alert }) => alert), ownership),
     ];
     if (alerts.length > 0 || this.#mayBeRaised) await this.#ports.node.setAlerts(ALERT_NAMES, alerts);
     this.#mayBeRaised = alerts.length > 0;

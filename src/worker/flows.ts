@@ -11,6 +11,8 @@ import { FlowTracker } from '../core/topics/flows/tracker.ts';
 import type { FlowViews, MasterRate, QualifiedTopicName, TopicActivity } from '../core/topics/flows/views.ts';
 import type { Feature, FeaturePorts } from './feature.ts';
 import type { Readings } from './sampling/readings.ts';
+import { takeFairly } from '../core/primitives/fair-limits.ts';
+import { partyOfAlert } from '../core/topics/limited-alerts.ts';
 
 type FlowPorts = Pick<FeaturePorts, 'applications'> & {
   readonly node: Pick<FeaturePorts['node'], 'deniedFlows' | 'idcLosses' | 'raisedIds' | 'setAlerts'>;
@@ -60,11 +62,13 @@ export class Flows implements Feature {
     const findings = this.#alarms.find(this.#tracker, applications(), nowMs);
     if (findings.length > 0 || this.#mayBeRaised) await node.setAlerts(JUDGED_ALERTS, findings);
     this.#mayBeRaised = findings.length > 0;
-    const losses = this.#tracker.lossAlerts();
+    const losses = takeFairly(this.#tracker.lossAlerts(), FLOW_LIMITS.alerts.all, (alert) =>
+      partyOfAlert(applications(), alert),
+    );
     // Replace only the alerts about consumer groups, because the maintenance of Streams raises alerts of the same names
     // about topics.
     if (losses.length > 0 || this.#hadLosses)
-      await node.setAlerts(LOSS_ALERTS, losses.slice(0, FLOW_LIMITS.alerts.all), 'consumerGroup');
+      await node.setAlerts(LOSS_ALERTS, losses, 'consumerGroup');
     this.#hadLosses = losses.length > 0;
     this.#overLimit = new Set(
       findings.flatMap((one) => (one.name === 'productionOverLimit' ? one.subject.topic : [])),

@@ -3,7 +3,7 @@ import type { UnreadResend } from '../brokers/port.ts';
 import type { AlertFinding } from '../core/alerts/board.ts';
 import { durationText } from '../core/primitives/figure-text.ts';
 import { type GroupKey, keyParts } from '../core/primitives/identifiers.ts';
-import { limited } from '../core/topics/consumer-alerts.ts';
+import { limited } from '../core/topics/limited-alerts.ts';
 import type { Feature, FeaturePorts } from './feature.ts';
 
 const CHECK_EVERY_MS = 60_000;
@@ -26,7 +26,7 @@ export class ResendWatch implements Feature {
   }
 
   async tick(isLeader: boolean): Promise<void> {
-    const { node, brokers, withBrokers } = this.#ports;
+    const { node, brokers, withBrokers, applications } = this.#ports;
     const { monotonicMs, wallMs } = brokers.clock.now();
     if (!isLeader || monotonicMs < this.#dueMs) return;
     this.#dueMs = monotonicMs + CHECK_EVERY_MS;
@@ -44,6 +44,6 @@ export class ResendWatch implements Feature {
         found?.ok ? found.value.map((one) => alertOf(key, one)) : (before.get(key) ?? []),
       );
     }
-    await node.setAlerts(['resendsUnread'], limited([...this.#alerts.values()].flat()));
+    await node.setAlerts(['resendsUnread'], limited([...this.#alerts.values()].flat(), applications()));
   }
 }

@@ -152,6 +152,10 @@ export class Scheduler {
     this.moveProbes.close();
   }
 
+  applications(): Applications {
+    return this.#applications;
+  }
+
   async refreshApplications(): Promise<boolean> {
     const { isLeader, revision, applications } = await this.#ports.node.standing(this.#revision);
     if (applications !== null) this.#applications = { all: applications, ...ownershipOf(applications) };

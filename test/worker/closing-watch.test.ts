@@ -18,6 +18,7 @@ import type { NodeSide } from '../../src/worker/node-side/ports.ts';
 import { writeStopCalls } from '../../src/worker/node-side/write-stops.ts';
 import { AUTHOR, CLUSTER, IDC_A } from '../core/state/broker-set-fixture.ts';
 import { bootstrap, Ledger } from '../core/state/ledger.ts';
+import { ownershipOf } from '../../src/core/state/applications/ownership.ts';
 
 const NAMED = { cluster: CLUSTER, name: topicName('clicks') };
 
@@ -68,6 +69,7 @@ class World {
         },
       },
       mirror: nodeApi,
+      applications: () => ownershipOf([]),
       brokers: { clock: { now: () => ({ monotonicMs: this.#nowMs, wallMs: this.#nowMs }) } },
       withBrokers: (request: (brokerOf: () => unknown) => unknown) => request(() => this.#broker),
       onBug: assert.ifError,

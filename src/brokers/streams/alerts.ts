@@ -4,7 +4,7 @@ import type { MaintenanceRequest } from '../../core/leader/session-requests.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
 import { counted, runsText } from '../../core/primitives/figure-text.ts';
 import type { TopicName } from '../../core/primitives/identifiers.ts';
-import { sum } from '../../core/primitives/lists.ts';
+import { groupBy, sum } from '../../core/primitives/lists.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
 import { findTopic } from '../../core/state/queries.ts';
 import type { BrokerGroup, Topic } from '../../core/state/state.ts';
@@ -15,6 +15,7 @@ import { STREAM_LIMITS } from './limits.ts';
 import { limitsOf, type RetentionHold, type RetentionResult } from './retention.ts';
 import type { Stall } from './stalls.ts';
 import type { UndeclaredQueues } from './undeclared.ts';
+import { takeFairly } from '../../core/primitives/fair-limits.ts';
 
 /** What the last round found for a topic that has Streams on this master. */
 export type TopicFindings = Pick<RetentionResult, 'hold' | 'nearLimit'> & {
@@ -137,10 +138,19 @@ const evictionText = ({ group, memory }: Findings): string | null =>
 
 type StreamAlert = Extract<MaintenanceRequest, { type: 'streamAlerts' }>['alerts'][number];
 
-/** One alert for each case, up to `alertsPerName`. The last alert says how many cases were left out. */
-function limited<Case>(cases: readonly Case[], alertOf: (one: Case) => StreamAlert): StreamAlert[] {
-  const alerts = cases.slice(0, STREAM_LIMITS.alertsPerName).map(alertOf);
-  const more = cases.length - alerts.length;
+/**
+ * Keeps up to `alertsPerName` alerts of one name. The teams that own their topics and consumer groups share that limit.
+ * The last alert says how many were left out.
+ */
+function limited({ state, group: { cluster } }: Findings, all: readonly StreamAlert[]): StreamAlert[] {
+  const alerts = takeFairly(all, STREAM_LIMITS.alertsPerName, ({ subject: { topic, consumerGroup } }) => {
+    const declared =
+      consumerGroup === undefined
+        ? state.topics.get(`${cluster}/${topic ?? ''}`)
+        : state.consumerGroups.get(`${cluster}/${consumerGroup}`);
+    return declared?.owner ?? '';
+  });
+  const more = all.length - alerts.length;
   return alerts.map((alert) =>
     more > 0 && alert === alerts.at(-1)
       ? {
@@ -174,17 +184,17 @@ function mismatchAlerts({ state, group, declared, undeclared, vanished }: Findin
     ),
   );
   return [
-    ...limited(undeclared, ({ topic, queues }) => ({
+    ...undeclared.map(({ topic, queues }): StreamAlert => ({
       name: 'undeclaredStreams',
       subject: about(topic),
       message: `${group.name} holds unread messages of topic ${topic} in queues that are not declared (${runsText(queues)}), so no consumer gets them. Declare those queues: ${declare(topic, Math.max(...queues) + 1)}`,
     })),
-    ...limited(writeOnly, ({ name, readQueues, writeQueues }) => ({
+    ...writeOnly.map(({ name, readQueues, writeQueues }): StreamAlert => ({
       name: 'writeOnlyQueues',
       subject: about(name),
       message: `Producers write to ${writeQueues} queues of topic ${name} on ${group.name}, and consumers read only ${readQueues}. Make consumers read all queues: ${declare(name, writeQueues)}`,
     })),
-    ...limited(vanished, ({ topic, messages, isLowerBound }) => ({
+    ...vanished.map(({ topic, messages, isLowerBound }): StreamAlert => ({
       name: 'messagesVanished',
       subject: about(topic.name),
       message: `Queues of topic ${topic.name} have vanished from ${group.name} with ${isLowerBound ? 'at least ' : ''}${counted(messages, 'message')}, unacknowledged ones among them. pollux did not delete them. Look for a FLUSHALL, FLUSHDB or DEL by another client, and for evicted_keys in the master's INFO.`,
@@ -192,7 +202,7 @@ function mismatchAlerts({ state, group, declared, undeclared, vanished }: Findin
   ];
 }
 
-export function alertsOf(findings: Findings): StreamAlert[] {
+function allAlerts(findings: Findings): StreamAlert[] {
   const { state, topics } = findings;
   const aboutTopic = ({ name }: Topic) =>
     ({ kind: 'topic', group: findings.group.key, topic: name }) as const;
@@ -212,33 +222,35 @@ export function alertsOf(findings: Findings): StreamAlert[] {
   return [
     ...masterAlerts(findings),
     ...mismatchAlerts(findings),
-    ...limited(held, ({ topic, hold, consumerGroup }) => ({
+    ...held.map(({ topic, hold, consumerGroup }): StreamAlert => ({
       name: 'retentionHeld',
       subject: aboutConsumerGroup(topic, consumerGroup),
       message: `Topic ${topic.name} cannot be trimmed. ${heldText(state, topic, hold)}`,
     })),
-    ...limited(
-      topics.filter(({ nearLimit }) => nearLimit !== null),
-      ({ topic, hold, nearLimit }) => ({
+    ...topics.filter(({ nearLimit }) => nearLimit !== null).map(
+      ({ topic, hold, nearLimit }): StreamAlert => ({
         name: 'retentionNearLimit',
         subject: aboutTopic(topic),
         message: `Topic ${topic.name} is reaching its ${nearLimit} limit, beyond which unread messages are dropped. ${holderText(state, topic, hold)} Start, resume or add consumers, or raise the limit: ${commandFor(topic, 'topic set', nearLimit === 'age' ? { 'max-age': 'TIME' } : { 'max-bytes': 'SIZE' })}`,
       }),
     ),
-    ...limited(findings.dropped, ({ topic, messages: count }) => ({
+    ...findings.dropped.map(({ topic, messages: count }): StreamAlert => ({
       name: 'messagesDropped',
       subject: aboutTopic(topic),
       message: `The retention limit of topic ${topic.name} has dropped ${count} of its unacknowledged messages. See which consumer group lags: ${commandFor(topic, 'flows')}`,
     })),
-    ...limited(findings.stalls, ({ topic, consumerGroup, message }) => ({
+    ...findings.stalls.map(({ topic, consumerGroup, message }): StreamAlert => ({
       name: 'queueStalled',
       subject: aboutConsumerGroup(topic, consumerGroup),
       message,
     })),
-    ...limited(piles, ({ topic, consumerGroup, count }) => ({
+    ...piles.map(({ topic, consumerGroup, count }): StreamAlert => ({
       name: 'deadLettersPileUp',
       subject: aboutConsumerGroup(topic, consumerGroup),
       message: `Consumer group ${named(state, topic, consumerGroup)} has ${count} dead letters of topic ${topic.name}. Read their reasons, then resend or drop them: ${commandFor(topic, 'topic dead-letters list', consumerGroup)}`,
     })),
   ];
 }
+
+export const alertsOf = (findings: Findings): StreamAlert[] =>
+  [...groupBy(allAlerts(findings), ({ name }) => name).values()].flatMap((alike) => limited(findings, alike));

@@ -10,6 +10,7 @@ import { visibleText } from '../primitives/visible-text.ts';
 import { pushTo } from '../routing/allocate.ts';
 import type { Ownership } from '../state/applications/ownership.ts';
 import { FLOW_LIMITS } from '../topics/flows/limits.ts';
+import { takeFairly } from '../primitives/fair-limits.ts';
 
 const HOSTS_NAMED = 5;
 
@@ -49,7 +50,7 @@ export function refusedSendAlerts(brokers: readonly HeardCaller[], ownership: Ow
   }
   // The topics are sorted, so that the same alerts stay raised if there are more than the limit on alerts allows.
   const ordered = [...byTopic].sort(([one], [other]) => compareText(one, other));
-  return ordered.slice(0, FLOW_LIMITS.alerts.all).flatMap(([, reports]): AlertFinding[] => {
+  const findings = ordered.flatMap(([, reports]): AlertFinding[] => {
     const [first] = reports;
     if (first === undefined) return [];
     const { cluster, topic } = first;
@@ -59,4 +60,5 @@ export function refusedSendAlerts(brokers: readonly HeardCaller[], ownership: Ow
     const message = visibleText(messageOf(topic, owned.limits.perSecond, reports));
     return [{ name: 'sendsRefused', subject: { kind: 'application', application, topic }, message }];
   });
+  return takeFairly(findings, FLOW_LIMITS.alerts.all, ({ subject }) => subject.application ?? '');
 }

@@ -9,6 +9,8 @@ import { ALLOCATION_RULE, type QueueSet } from '../streams/session-messages.ts';
 import { type Declaration, type JoinedGroup, type JoinedMember, joinGroups } from './consumer-groups.ts';
 import { GOVERNANCE_LIMITS } from './limits.ts';
 import type { Aged, SetSample } from './samples.ts';
+import { takeFairly } from '../primitives/fair-limits.ts';
+import { type Ownership, partyOf } from '../state/applications/ownership.ts';
 
 export type ClientQuery = {
   readonly cluster?: string | undefined;
@@ -112,13 +114,16 @@ export function sampledClients(
   samples: readonly Aged<SetSample>[],
   declarations: readonly Declaration[],
   { consumerGroup }: ClientQuery,
+  ownership: Ownership,
 ): Omit<SampledClients, 'problems'> {
   const groups = joinGroups(samples, declarations, consumerGroup).filter(({ members }) => members.length > 0);
   const all = [
     ...groups.flatMap(consumerRows),
     ...(consumerGroup === undefined ? producerRows(samples) : []),
   ];
-  const clients = all.slice(0, GOVERNANCE_LIMITS.clientsListed);
+  const clients = takeFairly(all, GOVERNANCE_LIMITS.clientsListed, ({ cluster, consumer }) =>
+    partyOf(consumer && ownership.ofConsumerGroup(cluster, consumer.consumerGroup)?.application),
+  );
   return {
     clients,
     leftOff: all.length - clients.length,

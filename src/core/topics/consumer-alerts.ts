@@ -4,14 +4,13 @@
  * `confirmMs`.
  */
 
-import type { AlertFinding } from '../alerts/board.ts';
 import { alertId } from '../alerts/board.ts';
 import { type IdcLoss, isLostMember } from '../alerts/idc-losses.ts';
 import type { SampledAlert } from '../leader/session-requests.ts';
 import { commandLine } from '../primitives/command-line.ts';
 import { counted, runsText } from '../primitives/figure-text.ts';
 import { groupKey, type SiteName } from '../primitives/identifiers.ts';
-import { byText, firstNames, sum } from '../primitives/lists.ts';
+import { firstNames, sum } from '../primitives/lists.ts';
 import { visibleText } from '../primitives/visible-text.ts';
 import { pushTo } from '../routing/allocate.ts';
 import { RETRY_PREFIX } from '../state/rocketmq/topic-queries.ts';
@@ -20,6 +19,8 @@ import { TAKEOVER_TEXTS } from './flows/lost-idcs.ts';
 import { GOVERNANCE_LIMITS } from './limits.ts';
 import type { SampledQueue } from './samples.ts';
 import { abridged } from '../primitives/bounded-text.ts';
+import { limited } from './limited-alerts.ts';
+import { type Ownership, ownershipOf } from '../state/applications/ownership.ts';
 
 /** The most names that one message lists. */
 const ITEMS_NAMED = 8;
@@ -99,11 +100,10 @@ export class ConsumerAlerts {
   #raised: ReadonlySet<string> = new Set();
   #nowMs = 0;
   #losses: readonly IdcLoss[] = [];
-  readonly #isOwned: (group: JoinedGroup) => boolean;
+  readonly #ownership: () => Ownership;
 
-  /** `isOwned` says whether a consumer group belongs to an application. */
-  constructor(isOwned: (group: JoinedGroup) => boolean = () => false) {
-    this.#isOwned = isOwned;
+  constructor(ownership: () => Ownership = () => ownershipOf([])) {
+    this.#ownership = ownership;
   }
 
   /**
@@ -126,7 +126,11 @@ export class ConsumerAlerts {
     const byName = new Map<string, SampledAlert[]>();
     for (const alert of groups.flatMap((group) => this.#ofGroup(group)))
       pushTo(byName, alert.name, { ...alert, message: abridged(visibleText(alert.message), LONGEST_MESSAGE) });
-    return [...byName.values()].flatMap(limited);
+    return [...byName.values()].flatMap((alerts) => limited(alerts, this.#ownership()));
+  }
+
+  #isOwned({ cluster, name }: JoinedGroup): boolean {
+    return this.#ownership().ofConsumerGroup(cluster, name) !== null;
   }
 
   #ofGroup(group: JoinedGroup): SampledAlert[] {
@@ -248,19 +252,4 @@ export class ConsumerAlerts {
     this.#sinceMs.set(id, sinceMs).set(`${id} ${detail}`, sinceMs);
     return atMs - sinceMs >= GOVERNANCE_LIMITS.confirmMs;
   }
-}
-
-/** Caps the number of alerts with one name. The last one kept says how many were omitted. */
-export function limited<Found extends AlertFinding>(alerts: readonly Found[]): Found[] {
-  const idOf = ({ name, subject }: Found): string => alertId(name, subject);
-  const shown = alerts.toSorted(byText(idOf)).slice(0, GOVERNANCE_LIMITS.alertsPerName);
-  const more = alerts.length - shown.length;
-  return shown.map((alert) =>
-    more > 0 && alert === shown.at(-1)
-      ? {
-          ...alert,
-          message: `${alert.message} ; the same problem was found in ${counted(more, 'more place')}, for which no separate alert is raised.`,
-        }
-      : alert,
-  );
 }

@@ -5,7 +5,7 @@
 import type { AlertFinding } from '../../core/alerts/board.ts';
 import { subjectKey } from '../../core/alerts/subject.ts';
 import { firstNames, groupBy, sortedBy } from '../../core/primitives/lists.ts';
-import { limited } from '../../core/topics/consumer-alerts.ts';
+import { limited } from '../../core/topics/limited-alerts.ts';
 import { expiryText, type Validity, warningFrom } from '../../net/outbound/certificate-expiry.ts';
 import type { Feature } from '../feature.ts';
 import type { CertificateViews, ServerCertificates } from '../governance-port.ts';

@@ -44,7 +44,7 @@ export class Reporter implements Feature {
     this.#ports = ports;
     this.#flows = flows;
     this.#inspection = inspection;
-    this.#clients = new ClientWeek(report.clients);
+    this.#clients = new ClientWeek(report.clients, ports.applications);
     this.#files = report.schedule && new ReportFiles(report.schedule, self);
     this.#startedMs = clock.now().monotonicMs;
   }

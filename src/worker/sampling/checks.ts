@@ -13,7 +13,7 @@ import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { keyParts } from '../../core/primitives/identifiers.ts';
 import type { TopicState } from '../../core/state/topic-view.ts';
 import { declaredQueuesAt } from '../../core/state/topic-view.ts';
-import { limited } from '../../core/topics/consumer-alerts.ts';
+import { limited } from '../../core/topics/limited-alerts.ts';
 import { LastingAlerts } from '../../core/topics/lasting.ts';
 import { GOVERNANCE_LIMITS } from '../../core/topics/limits.ts';
 import { failureText } from '../../core/topics/readings.ts';
@@ -82,7 +82,7 @@ export class SampleChecks implements Feature {
   }
 
   async tick(isLeader: boolean): Promise<void> {
-    const { node, mirror, brokers } = this.#ports;
+    const { node, mirror, brokers, applications } = this.#ports;
     const nowMs = brokers.clock.now().monotonicMs;
     if (!isLeader) this.#lasting.confirmed([], new Set(), nowMs);
     if (!isLeader || nowMs - this.#checkedMs < CHECK_EVERY_MS) return;
@@ -96,7 +96,7 @@ export class SampleChecks implements Feature {
     if (alerts.length + raisedIds.size > 0)
       await node.setAlerts(
         NAMES,
-        NAMES.flatMap((name) => limited(alerts.filter((one) => one.name === name))),
+        NAMES.flatMap((name) => limited(alerts.filter((one) => one.name === name), applications())),
       );
   }
 }

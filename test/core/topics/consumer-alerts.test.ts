@@ -8,6 +8,8 @@ import { type Declaration, joinGroups } from '../../../src/core/topics/consumer-
 import { GOVERNANCE_LIMITS } from '../../../src/core/topics/limits.ts';
 import { BROKER_A, BROKER_B, CLUSTER, IDC_A, IDC_B } from '../state/broker-set-fixture.ts';
 import { member, type Scene, samplesOf } from './sample-fixture.ts';
+import { ownershipOf } from '../../../src/core/state/applications/ownership.ts';
+import { applicationOf } from '../state/applications/application-fixture.ts';
 
 const { confirmMs, samplePeriodMs, alertsPerName } = GOVERNANCE_LIMITS;
 const ONE = member('one', IDC_A, [BROKER_A]);
@@ -15,6 +17,12 @@ const TWO = member('two', IDC_B, [BROKER_B]);
 const WELL: Scene = { members: [ONE, TWO] };
 const HOLE: Scene = { members: [ONE, member('two', IDC_B, [])] };
 const TWICE: Scene = { members: [ONE, member('two', IDC_B, [BROKER_A, BROKER_B])] };
+
+const OWNER = {
+  ...applicationOf('shop', 'S1', []),
+  cluster: CLUSTER,
+  consumerGroups: [{ name: 'billing', bounds: {} }],
+};
 
 const idsOf = (alerts: readonly SampledAlert[]) =>
   new Set(alerts.map(({ name, subject }) => alertId(name, subject)));
@@ -25,7 +33,7 @@ function watch(
   declarations: readonly Declaration[] = [],
   isOwned = false,
 ): SampledAlert[][] {
-  const finder = new ConsumerAlerts(() => isOwned);
+  const finder = new ConsumerAlerts(() => ownershipOf(isOwned ? [OWNER] : []));
   const found: SampledAlert[][] = [];
   for (let nowMs = 0; nowMs <= 120_000; nowMs += samplePeriodMs)
     found.push(
@@ -136,4 +144,14 @@ test('a queue without a reader names the lost IDC of its member', () => {
   finder.find(groups, new Set(), 0);
   const [alert] = finder.find(groups, new Set(), confirmMs, [{ idc: IDC_A, agoMs: confirmMs }]);
   assert.match(alert?.message ?? '', /had 1 member in the lost IDC idc-a: the other members take over/);
+});
+
+test("the alerts of abandoned groups do not hide that of an application's group", () => {
+  const abandoned = Array.from({ length: alertsPerName }, (_, nth) => samplesOf({ name: `abandoned-${nth}` }));
+  const groups = joinGroups([...abandoned.flat(), ...samplesOf(HOLE)], []);
+  const finder = new ConsumerAlerts(() => ownershipOf([OWNER]));
+  finder.find(groups, new Set(), 0);
+  const alerts = finder.find(groups, new Set(), confirmMs);
+  assert.equal(alerts.length, alertsPerName);
+  assert.ok(alerts.some(({ subject }) => subject.consumerGroup === 'billing'));
 });

@@ -6,12 +6,13 @@ import { type FindingKind, WEEK_MS } from '../../primitives/finding-kinds.ts';
 import { sum } from '../../primitives/lists.ts';
 import { pushTo } from '../../routing/allocate.ts';
 import type { Application } from '../../state/applications/application.ts';
-import type { Ownership } from '../../state/applications/ownership.ts';
+import { type Ownership, ownershipOf, partyOf } from '../../state/applications/ownership.ts';
 import { BUCKETS, type Measures, SLOW_MS } from '../../streams/session-messages.ts';
 import type { SetSample } from '../../topics/samples.ts';
 import { writersIn } from '../../topics/writers.ts';
 import type { WeighedFinding } from './findings.ts';
 import { WEEKLY_LIMITS } from './limits.ts';
+import { FairQuota } from '../../primitives/fair-limits.ts';
 
 export type VersionRule = { readonly oldest?: string | undefined; readonly barred: readonly string[] };
 export type VersionRules = Readonly<Record<'sdk' | 'rocketmq', VersionRule>>;
@@ -59,12 +60,15 @@ function countsOf({ slow, durationMs }: Measures): Counts {
 
 export class ClientWeek {
   readonly #rules: VersionRules;
+  readonly #ownership: () => Ownership;
   readonly #tallies = new Map<string, Tally>();
+  readonly #quota = new FairQuota<string>();
   /** Each session's totals when it was last listed. A new leader lists a session only after its next report. */
   readonly #sessions = new Map<string, Counts & { readonly wallMs: number }>();
 
-  constructor(rules: VersionRules) {
+  constructor(rules: VersionRules, ownership: () => Ownership = () => ownershipOf([])) {
     this.#rules = rules;
+    this.#ownership = ownership;
   }
 
   noteSessions(clients: readonly ClientRow[], wallMs: number): void {
@@ -153,7 +157,11 @@ export class ClientWeek {
   #tallyOf(subject: Subject, wallMs: number): Tally | null {
     const key = `${subject.cluster}/${subject.role}/${subject.name}`;
     const known = this.#tallies.get(key);
-    if (known === undefined && this.#tallies.size >= WEEKLY_LIMITS.tallies) return null;
+    const party = this.#partyOf(subject.topics.length > 0 ? subject : (known ?? subject));
+    const evictions = known === undefined ? this.#quota.evictionsFor(party, 1, WEEKLY_LIMITS.tallies) : [];
+    if (evictions === null) return null;
+    for (const evicted of evictions) this.#forget(evicted);
+    this.#quota.set(key, party);
     const empty = { days: new Map(), versions: new Map(), lastSlowWallMs: 0, slowestMean: null };
     const tally: Tally = {
       ...(known ?? empty),
@@ -166,6 +174,19 @@ export class ClientWeek {
     };
     this.#tallies.set(key, tally);
     return tally;
+  }
+
+  /** A producer may give itself any name, so it counts towards the owner of its latest topic. */
+  #partyOf({ cluster, role, name, topics }: Subject): string {
+    const ownership = this.#ownership();
+    const owned =
+      role === 'producer' ? ownership.ofTopic(cluster, topics[0] ?? '') : ownership.ofConsumerGroup(cluster, name);
+    return partyOf(owned?.application);
+  }
+
+  #forget(key: string): void {
+    this.#tallies.delete(key);
+    this.#quota.delete(key);
   }
 
   #noteVersion({ versions }: Tally, family: keyof VersionRules, version: string, wallMs: number): void {
@@ -185,7 +206,7 @@ export class ClientWeek {
     for (const [session, seen] of this.#sessions)
       if (wallMs - seen.wallMs > WEEKLY_LIMITS.sessionKeptMs) this.#sessions.delete(session);
     for (const [key, tally] of this.#tallies) {
-      if (isOld(tally.seenWallMs)) this.#tallies.delete(key);
+      if (isOld(tally.seenWallMs)) this.#forget(key);
       if (isOld(tally.slowestMean?.wallMs ?? wallMs)) tally.slowestMean = null;
       for (const day of tally.days.keys()) if (isOld((day + 1) * WEEKLY_LIMITS.dayMs)) tally.days.delete(day);
       for (const [version, seen] of tally.versions) if (isOld(seen.wallMs)) tally.versions.delete(version);

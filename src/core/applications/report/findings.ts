@@ -5,10 +5,11 @@ import { compareText } from '../../primitives/lists.ts';
 import { sizeText } from '../../primitives/size-text.ts';
 import { pushTo } from '../../routing/allocate.ts';
 import type { Application } from '../../state/applications/application.ts';
-import type { Ownership } from '../../state/applications/ownership.ts';
+import { type Ownership, partyOf } from '../../state/applications/ownership.ts';
 import type { TopicActivity } from '../../topics/flows/views.ts';
 import { WEEKLY_LIMITS } from './limits.ts';
 import type { OwnerFindings, ReportFilter, ReportFinding } from './views.ts';
+import { takeFairly } from '../../primitives/fair-limits.ts';
 
 /** `weight` orders findings of the same kind: the greater, the worse. */
 export type WeighedFinding = Omit<ReportFinding, 'application'> & {
@@ -64,7 +65,7 @@ export function byOwner(
   filter: ReportFilter,
 ): { owners: OwnerFindings[]; leftOut: number } {
   const sorted = all.filter((finding) => passes(finding, filter)).sort(worstFirst);
-  const listed = sorted.slice(0, WEEKLY_LIMITS.findingsListed);
+  const listed = takeFairly(sorted, WEEKLY_LIMITS.findingsListed, ({ application }) => partyOf(application));
   const grouped = new Map<string | null, WeighedFinding[]>();
   for (const finding of listed) pushTo(grouped, finding.application?.owner ?? null, finding);
   const owners = [...grouped].map(([owner, findings]) => ({

@@ -7,6 +7,8 @@ import { causeText, type FlowQueue, totalOf } from './causes.ts';
 import { type Flow, flowKey, type JoinedTopic, type Sampling } from './join.ts';
 import type { FlowTracker } from './tracker.ts';
 import type { FlowDetail, FlowFilter, FlowRow, FlowViews, Listed, Owner, TopicRate } from './views.ts';
+import { takeFairly } from '../../primitives/fair-limits.ts';
+import { partyOfFlow, partyOfTopic } from './parties.ts';
 
 const ownerOf = (owned: Owned | null): Owner => ({
   application: owned?.application.name ?? null,
@@ -96,7 +98,10 @@ export function flowViews(tracker: FlowTracker, ownership: () => Ownership, nowM
   return {
     flowList(filter) {
       const found = allFlows().filter((flow) => matches(filter, { ...flow, ...ofFlow(flow) }));
-      const shown = found.sort(worstFirst).slice(0, filter.limit);
+      found.sort(worstFirst);
+      const shown = filter.isLimitShared
+        ? takeFairly(found, filter.limit, (flow) => partyOfFlow(ownership(), flow))
+        : found.slice(0, filter.limit);
       return {
         flows: shown.map((flow) => flowRow(flow, ofFlow(flow), nowMs())),
         ...listed(filter, found.length),
@@ -113,7 +118,7 @@ export function flowViews(tracker: FlowTracker, ownership: () => Ownership, nowM
     },
     topicMeasures({ limit }) {
       const all = [...tracker.topics()].sort(busiestFirst);
-      const shown = all.slice(0, limit);
+      const shown = takeFairly(all, limit, (topic) => partyOfTopic(ownership(), topic));
       return {
         topics: shown.map(({ cluster, topic, writtenPerSecond }) => ({ cluster, topic, writtenPerSecond })),
         leftOff: all.length - shown.length,

@@ -60,6 +60,8 @@ export const FLOW_LIMITS = {
   /** Below this rate in the busiest queue, chance alone makes queues uneven. */
   imbalancePerSecond: 3,
   history: { stepMs: 10_000, points: 360, flows: 5_000, topics: 5_000 },
+  /** The flows that `/metrics` shows. */
+  measured: 2_000,
   alerts: OWNER_ALERT_LIMITS,
   /** The most broker groups or members that one sentence names, and the most characters of a name or key in it. */
   named: { items: 3, characters: 100 },

@@ -13,6 +13,8 @@ import { type Flow, flowKey, type JoinedTopic } from './join.ts';
 import { FLOW_LIMITS } from './limits.ts';
 import { withRetries } from './retries.ts';
 import type { FlowName } from './views.ts';
+import { takeFairly } from '../../primitives/fair-limits.ts';
+import { partyOfFlow } from './parties.ts';
 
 /**
  * Returns the flows in which a consumer group reads another application's topic without a grant. The governance worker
@@ -25,9 +27,8 @@ export function uncoveredFlows(topics: readonly JoinedTopic[], ownership: Owners
     if (owned === null || reader === undefined || reader === owned.application) return false;
     return !isGranted({ kind: 'owned', ...owned }, 'read', [applicationKey(reader)]);
   };
-  return topics
-    .flatMap(({ flows }) => flows.filter(isUncovered))
-    .slice(0, FLOW_LIMITS.alerts.all)
+  const uncovered = topics.flatMap(({ flows }) => flows.filter(isUncovered));
+  return takeFairly(uncovered, FLOW_LIMITS.alerts.all, (flow) => partyOfFlow(ownership, flow))
     .map(({ cluster, topic, consumerGroup }) => ({ cluster, topic, consumerGroup }));
 }
 

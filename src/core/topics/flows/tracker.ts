@@ -24,6 +24,9 @@ import type {
   TopicActivity,
   WritePoint,
 } from './views.ts';
+import { takeFairly } from '../../primitives/fair-limits.ts';
+import { partyOfFlow, partyOfTopic } from './parties.ts';
+import { sortedBy } from '../../primitives/lists.ts';
 
 const masterKey = ({ cluster, group }: Pick<Reading, 'cluster' | 'group'>): string => `${cluster}/${group}`;
 
@@ -59,7 +62,7 @@ export class FlowTracker {
     this.#watched = this.#watch(nowMs);
     this.#topics = withLostIdcs(withLostGrants(joinMasters(this.#watched), denied), losses);
     this.#followBaselines(ownership, nowMs - (this.#joinedAtMs ?? nowMs));
-    this.#record(nowMs);
+    this.#record(ownership, nowMs);
     this.#joinedAtMs = nowMs;
   }
 
@@ -161,22 +164,42 @@ export class FlowTracker {
     );
   }
 
-  #record(nowMs: number): void {
+  #record(ownership: Ownership, nowMs: number): void {
     for (const histories of [this.#histories, this.#writeHistories])
       for (const [key, { newestAtMs }] of histories)
         if (nowMs - newestAtMs > FLOW_LIMITS.forgetMs) histories.delete(key);
+    const flows = this.#topics.flatMap((topic) => topic.flows);
+    shareHistories(
+      this.#writeHistories,
+      this.#topics.map((topic) => ({ key: topicKey(topic), party: partyOfTopic(ownership, topic) })),
+      FLOW_LIMITS.history.topics,
+      () => new WriteHistory(),
+    );
+    shareHistories(
+      this.#histories,
+      flows.map((flow) => ({ key: flowKey(flow), party: partyOfFlow(ownership, flow) })),
+      FLOW_LIMITS.history.flows,
+      () => new FlowHistory(),
+    );
     for (const topic of this.#topics) {
-      const key = topicKey(topic);
-      if (!this.#writeHistories.has(key) && this.#writeHistories.size < FLOW_LIMITS.history.topics)
-        this.#writeHistories.set(key, new WriteHistory());
       // The sum of only some masters would look like a drop in the traffic.
-      this.#writeHistories.get(key)?.record(topic.isIncomplete ? null : topic.writtenPerSecond, nowMs);
+      const perSecond = topic.isIncomplete ? null : topic.writtenPerSecond;
+      this.#writeHistories.get(topicKey(topic))?.record(perSecond, nowMs);
     }
-    for (const flow of this.#topics.flatMap(({ flows }) => flows)) {
-      const key = flowKey(flow);
-      if (!this.#histories.has(key) && this.#histories.size < FLOW_LIMITS.history.flows)
-        this.#histories.set(key, new FlowHistory());
-      this.#histories.get(key)?.record(flow.figures, nowMs);
-    }
+    for (const flow of flows) this.#histories.get(flowKey(flow))?.record(flow.figures, nowMs);
   }
+}
+
+/** Gives histories to the `candidates` that fit into their applications' shares of `limit`, and takes those of the others. */
+function shareHistories<History>(
+  histories: Map<string, History>,
+  candidates: readonly { readonly key: string; readonly party: string }[],
+  limit: number,
+  create: () => History,
+): void {
+  const recordedFirst = sortedBy(candidates, ({ key }) => (histories.has(key) ? 0 : 1));
+  const chosen = new Set(takeFairly(recordedFirst, limit, ({ party }) => party).map(({ key }) => key));
+  for (const { key } of candidates) if (!chosen.has(key)) histories.delete(key);
+  // The history of a flow that has just gone keeps its place for a while.
+  for (const key of chosen) if (!histories.has(key) && histories.size < limit) histories.set(key, create());
 }

@@ -44,7 +44,8 @@ export type TopicMeasures = {
 };
 
 export type FlowViews = {
-  flowList(filter: FlowFilter): Listed & { readonly flows: FlowRow[] };
+  /** With `isLimitShared`, the applications share the limit, and each keeps its worst flows. */
+  flowList(filter: FlowFilter & { readonly isLimitShared?: true }): Listed & { readonly flows: FlowRow[] };
   /** Returns the details of one flow, or null if no sample has shown this consumer group in this topic. */
   flowGet(name: FlowName): FlowDetail | null;
   topicRateList(filter: FlowFilter): Listed & { readonly topics: TopicRate[] };
