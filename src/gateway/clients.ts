@@ -10,6 +10,7 @@ import type { BrokerLogins } from './broker-logins.ts';
 import type { GatewayCaller } from './callers.ts';
 import { GATEWAY_LIMITS } from './limits.ts';
 import { GatewaySubscription } from './subscription.ts';
+import { FairQuota } from '../core/primitives/fair-limits.ts';
 
 export type ClientOptions = Pick<ProducerOptions, 'nodes' | 'nodeTls' | 'cluster' | 'idc'>;
 export type SubscriptionName = { readonly topic: string; readonly consumerGroup: string };
@@ -45,6 +46,8 @@ export class Clients {
   readonly #subscriptions = new Map<string, GatewaySubscription>();
   /** Subscriptions that are closing, but still take the receipts of their messages. */
   readonly #retiring = new Set<GatewaySubscription>();
+  /** Counts the producers and subscriptions of each application. */
+  readonly #quota = new FairQuota<Producer | GatewaySubscription>();
   #retired: Promise<unknown> = Promise.resolve();
   readonly #sweep = setInterval(() => {
     this.#closeIdle();
@@ -64,7 +67,7 @@ export class Clients {
   producerOf(caller: GatewayCaller): Result<Producer> {
     if (this.stopping !== null) return this.stopping;
     const known = this.#producers.get(caller.token);
-    if (known === undefined && this.#isFull()) return FULL;
+    if (known === undefined && !this.#makeRoom(caller)) return FULL;
     const kept = known ?? {
       producer: new Producer({
         ...this.#optionsOf(caller),
@@ -74,6 +77,7 @@ export class Clients {
     };
     kept.usedMs = performance.now();
     this.#producers.set(caller.token, kept);
+    if (known === undefined) this.#quota.set(kept.producer, this.#partyOf(caller));
     return accepted(kept.producer);
   }
 
@@ -99,7 +103,7 @@ export class Clients {
       const why = `Consumer group ${reading.consumerGroup} reads the tags ${known.tagExpression} here. Callers with different tags would skip each other's messages. Use another group, or stop its callers for ${GATEWAY_LIMITS.subscriptionIdleMs / 1_000} s first.`;
       return refused('invalidRequest', why, { field: 'tags' });
     }
-    if (known === undefined && this.#isFull()) return FULL;
+    if (known === undefined && !this.#makeRoom(caller)) return FULL;
     const member = `gateway-${hostname()
       .replace(/[^\w.-]/g, '-')
       .slice(0, 64)}`;
@@ -111,12 +115,17 @@ export class Clients {
         (event) => this.#ports.onEvent(event, caller),
       );
     this.#subscriptions.set(`${reading.topic} ${reading.consumerGroup} ${caller.token}`, subscription);
+    if (known === undefined) this.#quota.set(subscription, this.#partyOf(caller));
     return accepted(subscription);
   }
 
   /** Ends what a revoked token has begun. The messages that its callers hold go to the group's other consumers. */
   endAllOf(token: string, refusal: Refusal): void {
-    void this.#producers.get(token)?.producer.close(0);
+    const producer = this.#producers.get(token)?.producer;
+    if (producer !== undefined) {
+      this.#quota.delete(producer);
+      void producer.close(0);
+    }
     this.#producers.delete(token);
     for (const subscription of this.#allSubscriptions())
       if (subscription.token === token) subscription.revoke(refusal);
@@ -127,15 +136,7 @@ export class Clients {
    * under way end first, and callers may answer for the messages that they hold.
    */
   retireAll(): void {
-    const { drainMs } = GATEWAY_LIMITS;
-    const closing = [...this.#producers.values()].map(({ producer }) => producer.close(drainMs));
-    for (const subscription of this.#subscriptions.values()) {
-      this.#retiring.add(subscription);
-      closing.push(subscription.close(drainMs).finally(() => this.#retiring.delete(subscription)));
-    }
-    this.#producers.clear();
-    this.#subscriptions.clear();
-    this.#retired = Promise.all([this.#retired, ...closing]);
+    this.#retire(() => true);
   }
 
   async close(): Promise<void> {
@@ -145,8 +146,36 @@ export class Clients {
     await this.#retired;
   }
 
-  #isFull(): boolean {
-    return this.#producers.size + this.#subscriptions.size >= GATEWAY_LIMITS.clients;
+  #retire(isChosen: (client: Producer | GatewaySubscription) => boolean): void {
+    const { drainMs } = GATEWAY_LIMITS;
+    const closing: Promise<unknown>[] = [];
+    for (const [token, { producer }] of this.#producers) {
+      if (!isChosen(producer)) continue;
+      this.#producers.delete(token);
+      this.#quota.delete(producer);
+      closing.push(producer.close(drainMs));
+    }
+    for (const [key, subscription] of this.#subscriptions) {
+      if (!isChosen(subscription)) continue;
+      this.#subscriptions.delete(key);
+      this.#quota.delete(subscription);
+      this.#retiring.add(subscription);
+      closing.push(subscription.close(drainMs).finally(() => this.#retiring.delete(subscription)));
+    }
+    this.#retired = Promise.all([this.#retired, ...closing]).then(() => undefined);
+  }
+
+  /** A full gateway retires the newest client of the application that has the most. Returns false if the caller's has the most. */
+  #makeRoom(caller: GatewayCaller): boolean {
+    const evictions = this.#quota.evictionsFor(this.#partyOf(caller), 1, GATEWAY_LIMITS.clients);
+    if (evictions === null) return false;
+    if (evictions.length > 0) this.#retire((client) => evictions.includes(client));
+    return true;
+  }
+
+  #partyOf(caller: GatewayCaller): string {
+    const [application = caller.name] = caller.scope;
+    return application;
   }
 
   #optionsOf(caller: GatewayCaller) {
@@ -164,14 +193,20 @@ export class Clients {
   }
 
   #closeIdle(): void {
-    for (const [key, { producer, usedMs }] of this.#producers)
-      if (performance.now() - usedMs > GATEWAY_LIMITS.producerIdleMs && this.#producers.delete(key))
-        void producer.close();
+    for (const [key, { producer, usedMs }] of this.#producers) {
+      if (performance.now() - usedMs <= GATEWAY_LIMITS.producerIdleMs) continue;
+      this.#producers.delete(key);
+      this.#quota.delete(producer);
+      void producer.close();
+    }
     for (const [key, subscription] of this.#subscriptions) {
       const isOver =
         subscription.idleMs > GATEWAY_LIMITS.subscriptionIdleMs ||
         (subscription.refusal !== null && subscription.held === 0);
-      if (isOver && this.#subscriptions.delete(key)) void subscription.close(0);
+      if (!isOver) continue;
+      this.#subscriptions.delete(key);
+      this.#quota.delete(subscription);
+      void subscription.close(0);
     }
   }
 }
