@@ -3,13 +3,16 @@
 import { APPLICATION_LIMITS } from '../../src/core/primitives/applications.ts';
 import { DECOMPRESSION_LIMITS } from '../../src/core/primitives/decompression-limits.ts';
 import { LIMITS, STATE_SHARES, type StateShare } from '../../src/core/primitives/limits.ts';
-import { SESSION_LIMITS } from '../../src/core/sessions/limits.ts';
+import { JAVA_CALLER_LIMITS, RATE_LIMITS, SESSION_LIMITS } from '../../src/core/sessions/limits.ts';
 import { NOTIFICATION_LIMITS } from '../../src/core/state/applications/notifications.ts';
 import { FLOW_LIMITS } from '../../src/core/topics/flows/limits.ts';
 import { GOVERNANCE_LIMITS } from '../../src/core/topics/limits.ts';
 import { REMOTING_LIMITS } from '../../src/rocketmq/wire/limits.ts';
 import { SDK_LIMITS } from '../../src/sdk/limits.ts';
 import { code, numberText, pageTitle, table } from './markdown.ts';
+import { GATEWAY_LIMITS } from '../../src/gateway/limits.ts';
+import { SERVICE_LIMITS } from '../../src/core/applications/services/limits.ts';
+import { WEEKLY_LIMITS } from '../../src/core/applications/report/limits.ts';
 
 const VALUES = {
   ...LIMITS,
@@ -23,6 +26,27 @@ const VALUES = {
   ownerAlertsPerApplication: FLOW_LIMITS.alerts.perApplication,
   flowHistories: FLOW_LIMITS.history.flows,
   clientsWithSessions: SESSION_LIMITS.clients,
+  sessionBytes: SESSION_LIMITS.bytes,
+  forwardedReports: SESSION_LIMITS.forwards,
+  forwardedBytes: SESSION_LIMITS.forwardBytes,
+  failingSends: SESSION_LIMITS.failingSends,
+  rateShares: RATE_LIMITS.members.limited,
+  javaCallers: JAVA_CALLER_LIMITS.callers,
+  clientListBytes: SESSION_LIMITS.listBytes,
+  gatewayClients: GATEWAY_LIMITS.clients,
+  alertsPerName: GOVERNANCE_LIMITS.alertsPerName,
+  flowsMeasured: FLOW_LIMITS.measured,
+  resourcesMeasured: SERVICE_LIMITS.resourcesMeasured,
+  unruledPerHost: SERVICE_LIMITS.unruledPerHost,
+  unruledPerService: SERVICE_LIMITS.unruledPerService,
+  keptLinesBytes: SERVICE_LIMITS.keptLinesBytes,
+  weeklyClients: WEEKLY_LIMITS.tallies,
+  weeklyFindings: WEEKLY_LIMITS.findingsListed,
+  resourceCharacters: SERVICE_LIMITS.resourceCharacters,
+  sampledNameCharacters: GOVERNANCE_LIMITS.sampledNameCharacters,
+  sampledFilterCharacters: GOVERNANCE_LIMITS.sampledFilterCharacters,
+  reportedTopics: GOVERNANCE_LIMITS.reportedTopics,
+  packedSampleBytes: GOVERNANCE_LIMITS.sharedBytes.packed,
 };
 
 type Limit = keyof typeof VALUES;
@@ -60,6 +84,23 @@ const SHARE_CONTENTS: Readonly<Record<StateShare, string>> = {
   keyValueBytes: "key-values, including RocketMQ's",
   historyBytes: "records of failovers, elections and operators' changes",
   tierBytes: 'pauses of automation, tokens, sites and nodes',
+};
+
+const REPORTED = 'What clients, hosts and brokers report';
+
+const INTRODUCTIONS: Readonly<Record<string, string>> = {
+  [REPORTED]: `One application may use all of a *shared* limit while no other needs it. Once the limit is reached, the application that uses
+the most gives way: it loses its newest sessions, or its least important rows. An evicted client gets \`limitReached\` and tries again.
+Until it has a session, a producer still sends, and a consumer keeps its queues but gets no new ones.
+
+A consumer counts towards the owner of its consumer group, and a producer towards the application that it names. Only
+[tokens](../guides/tokens.md) keep a client from naming another's. All that belongs to no application counts as one application.
+
+A text that is too long is *abridged* in the middle. An abridged name ends with a hash, so that different names stay different.
+
+The samples of brokers are not shared in this way. Stock clients can create so many groups or members that a sample exceeds
+${shown('packedSampleBytes')} when compressed. The nodes then cannot exchange it, and log that.
+`,
 };
 
 const SECTIONS: Readonly<Record<string, Partial<Record<Limit, string>>>> = {
@@ -130,7 +171,31 @@ const SECTIONS: Readonly<Record<string, Partial<Record<Limit, string>>>> = {
     silencesPerApplication: 'silences of one application',
     notices: 'alerts whose webhook calls the tier keeps track of',
     noticesPerApplication: 'such alerts for one webhook',
-    flowHistories: 'flows whose last hour a node keeps',
+  },
+  [REPORTED]: {
+    sessionBytes: "size of all sessions' reports (shared, like the number of sessions)",
+    forwardedReports: 'reports that a follower has passed on to the leader (shared)',
+    forwardedBytes: 'size of these reports (shared)',
+    failingSends: 'reports of failing sends that the leader judges, one for each producer and topic (shared)',
+    rateShares: 'pairs of a client and a rate limit (shared)',
+    javaCallers: 'clients of the Java library, and hooks of brokers, that the leader remembers (shared)',
+    clientListBytes: 'size of a list of clients (shared)',
+    gatewayClients: 'producers and subscriptions of one gateway (shared)',
+    alertsPerName: "alerts of one name about topics and consumer groups, such as `queueWithoutReader` (shared)",
+    flowHistories: 'flows whose last hour a node keeps (shared)',
+    flowsMeasured: 'flows in `/metrics` (shared)',
+    resourcesMeasured: 'resources of services in `/metrics` (shared)',
+    keptLinesBytes: "size of the services' recent calls that a node keeps for `pollux service show` (shared)",
+    weeklyClients: 'producers and consumer groups that the weekly report follows (shared)',
+    weeklyFindings: 'findings in the weekly report (shared)',
+    unruledPerHost: 'resources without a rule that the leader reads of one host, the blocked ones first',
+    unruledPerService: 'resources without a rule that can alert the owner of one service',
+    reportedTopics: "topics in a RocketMQ consumer's own report; a larger report counts as missing",
+    resourceCharacters: 'characters in the name of a resource (abridged)',
+    sampledNameCharacters: "characters in a stock client's id, or in the name of its group (abridged)",
+    sampledFilterCharacters: "characters in a RocketMQ consumer's filter (abridged)",
+    alertCharacters: "characters in an alert's message (abridged)",
+    metricLabelCharacters: 'characters in the value of a label in `/metrics` (abridged)',
   },
   RocketMQ: {
     brokerSets: 'broker sets',
@@ -254,7 +319,8 @@ function section([heading, limits]: readonly [string, Partial<Record<Limit, stri
     const tried = TRIED[name as Limit];
     return [what, tried === undefined ? limit : `${numberText(tried)} (accepts ${limit})`];
   });
-  return [`## ${heading}\n`, table(['what', 'at most'], rows)];
+  const introduction = INTRODUCTIONS[heading];
+  return [`## ${heading}\n`, ...(introduction === undefined ? [] : [introduction]), table(['what', 'at most'], rows)];
 }
 
 export const limitsPage = (): string =>
