@@ -22,11 +22,3 @@ export function pageText(
   if (impact === null || SAYS_IMPACT.test(message)) return message;
   return about === undefined ? `${impact}. ${message}` : `${about}: ${impact}. ${message}`;
 }
-
-/** Leaves out the middle of a text that is too long, because an alert's message ends with the command that helps. */
-export function abridged(text: string, length: number): string {
-  if (text.length <= length) return text;
-  const half = Math.floor((length - 1) / 2);
-  // A cut must not leave half of a surrogate pair.
-  return `${text.slice(0, half)}…${text.slice(-half)}`.replace(/\p{Surrogate}/gu, '');
-}

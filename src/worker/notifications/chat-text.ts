@@ -1,6 +1,6 @@
 /** What a chat message says: a title, and for each alert one line with a link to its page in the console. */
 import { entryOf } from '../../core/alerts/catalogue.ts';
-import { abridged } from '../../core/alerts/page-text.ts';
+import { abridged } from '../../core/primitives/bounded-text.ts';
 import { OPERATORS, type WebhookCall } from '../../core/applications/notices.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { sortedBy } from '../../core/primitives/lists.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ALERTS } from '../../../src/core/alerts/catalogue.ts';
-import { abridged, pageText } from '../../../src/core/alerts/page-text.ts';
+import { pageText } from '../../../src/core/alerts/page-text.ts';
 
 test('every page names its group and the impact on clients before the cause, and no other alert changes', () => {
   for (const [name, { severity }] of Object.entries(ALERTS)) {
@@ -9,10 +9,6 @@ test('every page names its group and the impact on clients before the cause, and
     const form = hasImpact ? /^main\/orders: (Clients|Consumers|Callers) [^.]+\. Why\.$/ : /^Why\.$/;
     assert.match(pageText({ name, message: 'Why.' }, 'main/orders'), form, name);
   }
-});
-
-test('a text that is too long keeps its beginning and its command, and no half character', () => {
-  assert.equal(abridged(`Writes stop${'😀'.repeat(50)}pollux show`, 25), 'Writes stop…pollux show');
 });
 
 test('a message that begins with its impact does not get it twice', () => {

@@ -17,6 +17,7 @@ import { type ConsumerTrack, hasAdvanced, type PositionTrack } from './master-tr
 import { mostOf, sumOf } from './meter.ts';
 import { hasRetryTrouble } from './retries.ts';
 import type { Figures, QueuePlace } from './views.ts';
+import { abridged } from '../../primitives/bounded-text.ts';
 
 type Speeds = Pick<Figures, 'backlog' | 'writtenPerSecond' | 'consumedPerSecond'>;
 
@@ -108,9 +109,8 @@ export function totalOf(queues: readonly FlowQueue[]): Figures {
   };
 }
 
-/** Clients choose their names and keys, so a sentence takes only the beginning of one. */
-export const shortened = (text: string): string =>
-  text.length > FLOW_LIMITS.named.characters ? `${text.slice(0, FLOW_LIMITS.named.characters)}...` : text;
+/** Clients choose their names, so a sentence abridges a long one. */
+const shortened = (text: string): string => abridged(text, FLOW_LIMITS.named.characters);
 
 const listText = (items: Iterable<string>): string =>
   firstNames([...new Set(items)].map(shortened), FLOW_LIMITS.named.items);
