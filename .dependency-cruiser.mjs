@@ -111,7 +111,7 @@ const mayImport = {
   'src/yaml': [...core('primitives'), ...npm('yaml', 'zod')],
   'src/backup': [
     ...core('primitives', 'state', 'node'),
-    '^src/core/raft/types',
+    '^src/core/raft/(types|quorum)',
     '^src/contract/backup',
     '^src/platform/disk-log/durable-names',
     ...npm('zod'),

@@ -34,8 +34,8 @@ export type Recovery = {
   readonly snapshot: RaftSnapshot;
   readonly epoch: number;
   readonly lost: readonly NodeName[];
-  /** The nodes of the tier that is replaced, the survivor included. */
-  readonly formerMembers: readonly TierMember[];
+  /** The state of the tier that is replaced, as far as the survivor knows it. */
+  readonly formerState: MetadataState;
   /** Whether the recovery also finishes an upgrade. */
   readonly raisesFeatureLevel: boolean;
   /** The survivor's last entry. Whatever the lost nodes committed after it is missing. */
@@ -122,7 +122,7 @@ export function planRecovery(log: RestoredLog, terms: RecoveryTerms): Result<Rec
     snapshot: { index: next.appliedIndex, term, data: encoded(next) },
     epoch: next.restoredEpoch,
     lost,
-    formerMembers: [...held.members.values()],
+    formerState: held,
     raisesFeatureLevel: held.featureLevel < FEATURE_LEVEL,
     lastIndex: held.appliedIndex,
     unconfirmed: held.appliedIndex - Math.max(log.hardState.commitIndex, log.snapshot?.index ?? 0),

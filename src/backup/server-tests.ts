@@ -1,9 +1,11 @@
-/** Chooses the Redis servers at which the plan of a restore logs in, and judges the results. */
+/** Chooses the Redis servers at which a restore, a recovery or a resumption logs in first, and judges a restore's results. */
 import type { ServerTest } from '../contract/backup.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { firstNames } from '../core/primitives/lists.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import type { Command } from '../core/state/command.ts';
+import { accountsOf } from '../core/state/groups/accounts.ts';
+import { isManagedRedis } from '../core/state/queries.ts';
 import type { MetadataState } from '../core/state/state.ts';
 import { SUCCESSION_LEVEL } from '../core/state/tier/succession-state.ts';
 import type { RestoreStep } from './restore-plan.ts';
@@ -18,11 +20,26 @@ export const restoresRedisGroup = (
 ): command is Extract<Command, { type: 'group.add' }> =>
   command?.type === 'group.add' && command.kind === 'redis' && !command.watchOnly;
 
-/** The steering secret is the same for all groups, so in a large tier an even sample of them is enough. */
-export function stepsToTest(steps: readonly RestoreStep[]): readonly RestoreStep[] {
-  const groups = steps.filter(({ command }) => restoresRedisGroup(command));
+/** A tier probes all groups, and has one steering secret for all. So in a large tier an even sample of them is enough. */
+function sampleOf<Group>(groups: readonly Group[]): readonly Group[] {
   const stride = Math.ceil(groups.length / LIMITS.groupsTestedForRestore);
   return groups.filter((_, position) => position % stride === 0);
+}
+
+export const stepsToTest = (steps: readonly RestoreStep[]): readonly RestoreStep[] =>
+  sampleOf(steps.filter(({ command }) => restoresRedisGroup(command)));
+
+/** The Redis servers of this tier that are asked whether other nodes probe them. */
+export function serversToAsk(state: MetadataState) {
+  const groups = [...state.groups.values()].filter(({ key }) => isManagedRedis(state, key));
+  return sampleOf(groups).flatMap((group) =>
+    group.replicas.map(({ id, endpoints }) => ({
+      group: group.key,
+      replica: id,
+      address: endpoints.client,
+      accounts: accountsOf(state, group, id),
+    })),
+  );
 }
 
 const namesOf = (tests: readonly ServerTest[]): string =>

@@ -16,7 +16,7 @@ import { recordingLogger } from './recording-logger.ts';
 import { contractNodes } from './transport-contract.ts';
 
 export const LOOPBACK = '127.0.0.1';
-const SECRET = 'a secret of the tier, only for tests';
+export const SECRET = 'a secret of the tier, only for tests';
 
 /** Transports on free ports that find each other through one live map of addresses. */
 export function tcpNetwork() {

@@ -3,6 +3,7 @@ import { Command } from 'commander';
 import type { Recovery } from '../../backup/recovery.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
+import type { CheckedRecovery } from '../local-node.ts';
 import { readCount } from '../option-values.ts';
 import { done, failureOutcome } from '../outcome.ts';
 import type { Subcommand } from '../register.ts';
@@ -27,7 +28,7 @@ function missingLines({ lastIndex, unconfirmed, newestWallMs, leftOut }: Recover
   ];
 }
 
-function recoveryText(paint: Paint, recovery: Recovery, isApplied: boolean): string {
+function recoveryText(paint: Paint, recovery: CheckedRecovery, isApplied: boolean): string {
   const { lost, epoch, groups, snapshot } = recovery;
   const others = lost.join(', ') || 'any other node';
   const head = isApplied
@@ -50,6 +51,7 @@ function recoveryText(paint: Paint, recovery: Recovery, isApplied: boolean): str
     : ['Stop the lost nodes if you can reach them, then repeat this command with --unsafe.'];
   return [
     `${lineList([head])}\n`,
+    section(paint, 'WHAT WAS CHECKED', lineList(recovery.checked)),
     section(paint, 'WHAT MAY BE MISSING', lineList(missingLines(recovery))),
     section(paint, 'WHAT HAPPENS', lineList(effects)),
     section(paint, 'NEXT', lineList(next)),
@@ -68,16 +70,20 @@ export const memberRecover: Subcommand = (register) =>
         'carry out the recovery, and accept the loss of changes that this node has missed; without this option, the command only shows the plan',
       )
       .option(
+        '--assume-lost',
+        "go on although a process at another node's address refuses the handshake, and do not ask the Redis servers whether other nodes still probe them",
+      )
+      .option(
         '--epoch <number>',
         'the number from which new epochs continue (default: derived from the clock)',
         readCount(1),
       ),
-    async ({ recoverNode, paint, progress }, { options: { config, unsafe, epoch } }) => {
-      const order = { config, epoch: epoch ?? null, isApplied: unsafe === true };
+    async ({ recoverNode, paint, progress }, { options: { config, unsafe, epoch, assumeLost } }) => {
+      const order = { config, epoch: epoch ?? null, isApplied: unsafe === true, ...(assumeLost && { assumesLost: true }) };
       const recover = must(recoverNode, 'the pollux command supplies the recovery');
-      const recovery = await progress.during('reading the log', recover(order));
+      const recovery = await progress.during('reading the log, and looking for the other nodes', recover(order));
       if (!recovery.ok) return failureOutcome({ kind: 'refused', node: config, refusal: recovery.refusal });
-      const { snapshot, formerMembers: _, ...shown } = recovery.value;
+      const { snapshot, formerState: _, ...shown } = recovery.value;
       const json = { ...shown, term: snapshot.term, applied: order.isApplied };
       return done(json, recoveryText(paint, recovery.value, order.isApplied));
     },

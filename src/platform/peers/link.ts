@@ -104,6 +104,8 @@ type PeerLinkOptions = {
   readonly onRetired: () => void;
   /** Called when a node of another tier answers at the peer's address, and has proven the secret. */
   readonly onOtherTier?: (theirs: Hello) => void;
+  /** Called when a dial fails although a process has accepted the connection, and has answered or closed it in time. */
+  readonly onTurnedAway?: (why: string) => void;
   readonly secret: string;
   readonly tls?: PeerTls | null | undefined;
   /** A fresh hello, with a nonce of its own. */
@@ -263,15 +265,16 @@ export class PeerLink {
     const isSecure = tls != null && this.#whyPlain === null;
     const socket = resolver.dial({ ...target, tls: isSecure ? tls.dialOptions : null });
     // A peer without TLS closes the connection at once. One that is down or silent says nothing about its TLS.
-    let mayLackTls = false;
+    let isAccepted = false;
     socket.once('connect', () => {
-      mayLackTls = isSecure;
+      isAccepted = true;
     });
     const connection = openPeerConnection(socket, {
       onFrame: (payload) => this.#receive(connection, payload),
       onDrain: () => this.#flush(),
       onEnd: (why) => {
-        if (mayLackTls && this.#stage.kind === 'greeting') this.#failedWithTls(why);
+        if (isAccepted && this.#stage.kind !== 'ready') this.#options.onTurnedAway?.(why.trim());
+        if (isAccepted && isSecure && this.#stage.kind === 'greeting') this.#failedWithTls(why);
         else this.#ended(resolver.whyUnresolved(socket) ?? why);
       },
     });
@@ -279,7 +282,7 @@ export class PeerLink {
     this.#stage = { kind: 'greeting', hello: Buffer.concat(frame.parts.slice(1)) };
     connection.write([frame]);
     this.#timer = setTimeout(() => {
-      mayLackTls = false;
+      isAccepted = false;
       connection.destroy(`no answer from ${target.host}:${target.port}`);
     }, timing.handshakeMs);
   }

@@ -14,31 +14,44 @@ type Caller = {
   readonly logger: Logger;
 };
 
-/**
- * The id of the tier whose node proves the peer secret at that address; null if none does within one handshake's time.
- * The caller names a tier that does not exist, so the handshake ends after the peer's proof.
- */
-export function tierAt(
+export type RollCallAnswer =
+  /** A node has proven the peer secret. Its tier is null if it has joined none yet. */
+  | { readonly kind: 'proven'; readonly tierId: string | null }
+  /** A process runs there, but the handshake has failed, as with an expired certificate or another secret. */
+  | { readonly kind: 'refusing'; readonly why: string }
+  /** Nothing listens at the address, or nothing has answered within one handshake's time. */
+  | { readonly kind: 'silent' };
+
+/** Dials a node's address. The caller names a tier that does not exist, so the handshake ends after the peer's proof. */
+export function callPeer(
   peer: NodeName,
   address: PeerAddress,
   { self, ...access }: Caller,
-): Promise<string | null> {
+): Promise<RollCallAnswer> {
   const nobody = randomUUID();
   return new Promise((resolve) => {
-    const finish = (tierId: string | null): void => {
+    // A failed handshake does not end the call, because a link with permissive TLS tries plain text next.
+    let failure: RollCallAnswer = { kind: 'silent' };
+    const finish = (answer: RollCallAnswer): void => {
       clearTimeout(timer);
-      setImmediate(() => resolve(link.close().then(() => tierId)));
+      setImmediate(() => resolve(link.close().then(() => answer)));
     };
-    const timer = setTimeout(() => finish(null), PEER_TIMING.handshakeMs);
+    const timer = setTimeout(() => finish(failure), PEER_TIMING.handshakeMs);
     const link = new PeerLink({
       ...access,
       peer,
       timing: PEER_TIMING,
       random: Math.random,
       addresses: () => [address],
-      objection: () => 'otherTier',
+      objection: ({ tierId }) => {
+ finish({ kind: 'proven', tierId });
+ return 'otherTier';
+},
       onRetired: () => undefined,
-      onOtherTier: ({ tierId }) => finish(tierId),
+      onOtherTier: ({ tierId }) => finish({ kind: 'proven', tierId }),
+ onTurnedAway: (why) => {
+ failure = { kind: 'refusing', why };
+},
       hello: () => ({
         protocolVersion: PROTOCOL_VERSION,
         node: self,

@@ -8,10 +8,12 @@ import { after, type TestContext, test } from 'node:test';
 import { connect, createServer } from 'node:tls';
 import { nodeName } from '../../../src/core/primitives/identifiers.ts';
 import type { PeerTls } from '../../../src/platform/peers/connection.ts';
+import { callPeer } from '../../../src/platform/peers/roll-call.ts';
 import { certificatesOf, issue, peerTlsOf } from '../../support/certificates.ts';
 import { eventually } from '../../support/eventually.ts';
 import { freePort } from '../../support/ports.ts';
-import { LOOPBACK, tcpNetwork } from '../tcp-peers.ts';
+import { recordingLogger } from '../recording-logger.ts';
+import { LOOPBACK, SECRET, tcpNetwork } from '../tcp-peers.ts';
 import { contractNodes } from '../transport-contract.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'pollux-peer-tls-'));
@@ -69,6 +71,21 @@ for (const [what, ofA, ofB, why] of [
     await a.start();
     await eventually('the link says why', () => why.test(link()?.problem ?? ''));
   });
+
+test('a roll call tells a node that refuses it from one that is gone', async (t) => {
+  const { b } = await pair(t, null, tlsOf('enforcing'));
+  const running = b.address() ?? assert.fail();
+  const call = async (address: typeof running, tls: PeerTls | null, secret = SECRET) =>
+    (await callPeer(B, address, { self: A, secret, tls, logger: recordingLogger() })).kind;
+  const answers = await Promise.all([
+    call(running, tlsOf('enforcing')),
+    call(running, tlsOf('enforcing'), 'another secret'),
+    call(running, tlsOf('enforcing', 'unknown')),
+    call(running, null),
+    call({ host: LOOPBACK, port: await freePort() }, tlsOf('enforcing')),
+  ]);
+  assert.deepEqual(answers, ['proven', 'refusing', 'refusing', 'refusing', 'silent']);
+});
 
 test('a relay with a certificate of the same authority cannot pass the proofs on', async (t) => {
   const { a, b, network, link } = await pair(t, tlsOf('enforcing'), tlsOf('enforcing'));
