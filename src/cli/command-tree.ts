@@ -203,6 +203,11 @@ const TIER: Entry = {
       load: async () => (await import('./commands/backup.ts')).restore,
     },
     {
+      name: 'resume',
+      description: 'let a tier work again that has stopped for a recovery or restore which was given up',
+      load: async () => (await import('./commands/tier-resume.ts')).tierResume,
+    },
+    {
       name: 'upgrade',
       formerly: 'upgrade',
       description: 'show which release each node runs, and the next step of an upgrade',

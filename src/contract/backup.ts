@@ -1,4 +1,4 @@
-/** Backups of the replicated state, and the steps of a restore. */
+/** Backups of the replicated state, the steps of a restore, and the way back for a tier that one has replaced. */
 import { z } from 'zod';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { bare, type EndpointEntry, none, read, write } from './endpoint-shapes.ts';
@@ -42,6 +42,23 @@ export const backupEndpoints = {
     answer: z.object({
       refusals: z.array(errorAnswerSchema.shape.error.nullable()),
       servers: z.array(serverTestSchema).optional(),
+    }),
+  },
+  tierResume: {
+    ...write('administer'),
+    ...bare,
+    path: '/v1/resume',
+    summary: 'Let a tier work again that has stopped for a recovered or restored tier which no longer runs',
+    body: z.strictObject({
+      /** The id of the tier that the alert `tierReplaced` names. */
+      successor: z.string().min(1).max(LIMITS.opaqueCharacters),
+      /** Without it, the node only checks whether the tier could be resumed. */
+      unsafe: z.boolean().default(false),
+    }),
+    answer: z.object({
+      resumed: z.boolean(),
+      /** Whether resuming also finishes an upgrade, after which no node can be downgraded. */
+      finishesUpgrade: z.boolean(),
     }),
   },
 } as const satisfies Record<string, EndpointEntry>;

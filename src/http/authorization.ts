@@ -84,8 +84,8 @@ const loginAs = (id: string, grant: Grant): Result<OperatorToken> =>
 
 const ADMITTED = accepted(null);
 
-/** A node that has lost its Raft majority must still serve these, so it checks against the tokens that it knows. */
-const WITHOUT_LEADER: ReadonlySet<EndpointName> = new Set(['backup', 'groupLiftFence']);
+/** A node that has lost its Raft majority, or whose tier has stopped, must still serve these, so it checks against the tokens that it knows. */
+const WITHOUT_LEADER: ReadonlySet<EndpointName> = new Set(['backup', 'groupLiftFence', 'tierResume']);
 
 type Ports = Pick<HttpListenerPorts, 'nodeApi' | 'clock' | 'guard' | 'access'>;
 

@@ -35,6 +35,7 @@ import * as releases from './endpoints/releases.ts';
 import * as reportExports from './endpoints/report-exports.ts';
 import * as reposition from './endpoints/reposition.ts';
 import * as requests from './endpoints/requests.ts';
+import * as resume from './endpoints/resume.ts';
 import * as rocketmqTopics from './endpoints/rocketmq-topics.ts';
 import * as rotations from './endpoints/rotations.ts';
 import * as schedules from './endpoints/schedules.ts';
@@ -90,6 +91,7 @@ const HANDLERS: Readonly<Record<StatelessName, ServedEndpoint>> = {
   ...releases,
   ...reportExports,
   ...reposition,
+  ...resume,
   ...rocketmqTopics,
   ...rotations,
   ...schedules,

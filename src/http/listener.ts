@@ -255,8 +255,8 @@ const LARGE_ANSWERS: ReadonlySet<Endpoint> = new Set([
   ENDPOINTS.rotationPlan,
 ]);
 
-/** A replaced node still says what has happened to it, and hands out the changes that its successor may lack. */
-const SERVED_WHEN_REPLACED: ReadonlySet<EndpointName> = new Set(['status', 'backup']);
+/** A replaced node still says what has happened to it, hands out the changes that its successor may lack, and can be resumed. */
+const SERVED_WHEN_REPLACED: ReadonlySet<EndpointName> = new Set(['status', 'backup', 'tierResume']);
 
 function registerEndpoints(
   server: FastifyInstance,

@@ -360,12 +360,12 @@ async function markCommands(
   const users = await keeper.listUsers();
   if (!users.ok) return users;
   const marks = otherTierMarks(users.value, tier.id);
-  const missing = ownMarks(settings.steeringSecret, tier).filter((name) => !users.value.includes(name));
+  const missing = ownMarks(settings.steeringSecret, target, tier).filter((name) => !users.value.includes(name));
   const marking = missing.map((name) => ['ACL', 'SETUSER', name, 'off']);
   const [otherMark] = marks;
   if (otherMark === undefined && (tier.claim === null || users.value.includes(tierMark(tier.id))))
     return taken(marking);
-  const inherits = isInherited(settings.steeringSecret, tier, users.value);
+  const inherits = isInherited(settings.steeringSecret, target, tier, users.value);
   if (otherMark !== undefined && tier.claim === null && !inherits)
     return stop(
       'refused',
@@ -406,7 +406,7 @@ export async function checkTakeover(
   // After a restore from backup, clients must see higher epochs than any before. A higher term or rank on the server
   // shows that the restored nodes started too low.
   const own = tier.succession?.rank;
-  const ranks = provenRanks(steeringSecret, otherTierMarks(users, tier.id));
+  const ranks = provenRanks(steeringSecret, target, otherTierMarks(users, tier.id));
   const isOutranked = own !== undefined && ranks.some((rank) => succeeds(rank, own));
   return isOutranked || knowsNewerSession(users, target) ? superseded(target) : taken(null);
 }

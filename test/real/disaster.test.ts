@@ -116,6 +116,12 @@ describe('two sites are lost, and return', leftOutIf(await whyNoSites()), () => 
     await assert.rejects(page.run('recover'), /has not lost its majority: .*reaches pollux-/);
   });
 
+  test('a recovery is refused while a firewall parts only the nodes', async () => {
+    const cut = await sites.cut(page.survivor.name, page.lost.map(({ name }) => name));
+    await assert.rejects(page.run('recover'), /other nodes still manage the brokers: .* is probed from/);
+    await cut.heal();
+  });
+
   test('running clients follow the recovered tier, while the old one takes writes too', async () => {
     await sites.cut('idc-b', ['idc-a', 'witness']);
     await page.recover();

@@ -796,7 +796,7 @@ export const ALERTS = {
     meaning:
       "A recovery or a restore has replaced the node's tier, so the node manages nothing and names no master",
     remedy:
-      'Stop the node, move its data directory away, and add the node to the new tier with `pollux member add`.',
+      'Stop the node, move its data directory away, and add the node to the new tier with `pollux member add`. If the new tier was a rehearsal or was given up, run `pollux tier resume` instead.',
     page: 'guides/disaster.md#when-the-lost-sites-return',
   },
   backupFails: {

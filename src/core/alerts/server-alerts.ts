@@ -334,7 +334,7 @@ export const SERVER_ALERTS = {
     subjects: ['server'],
     meaning: 'Another pollux tier has taken control of the server',
     remedy:
-      'Find out which of the two tiers has replaced the other, and stop the nodes of the replaced tier.',
+      'Find out which of the two tiers has replaced the other, and stop the nodes of the replaced tier. If the other tier is gone, run `pollux server take`.',
     page: 'guides/reaching-servers.md#two-tiers',
     code: 'brokerRefused',
   },

@@ -299,6 +299,7 @@ export class Coordinator {
     auditApproval(context, applied, index);
     if (command.type === 'tier.raiseLevel' || command.type === 'replica.note') this.#watched = false;
     if (command.type === 'tier.bootstrap' || command.type === 'member.change') context.adoptMembers();
+    if (command.type === 'tier.resume' && result.ok) this.replacement.resumed();
     const key = groupOf(command);
     if (key !== null) {
       const run = context.runs.get(key);

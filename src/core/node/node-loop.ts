@@ -14,7 +14,6 @@
 
 import type { CoordinatorEffect, Requester } from '../leader/effects.ts';
 import type { BrokerRef } from '../leader/messages.ts';
-import { replacedText } from '../leader/replacement.ts';
 import type { ClientRequest } from '../leader/requests.ts';
 import type { ClientFigures } from '../leader/session-requests.ts';
 import { assert, unreachable } from '../primitives/assert.ts';
@@ -406,7 +405,7 @@ export class NodeLoop {
         this.#coordinator.stalled(now);
         return;
       case 'otherTier':
-        this.#coordinator.replacement.meet({ rank: input.rank, provenBy: `node ${input.node}` });
+        this.#coordinator.replacement.meet({ rank: input.rank, provenBy: `node ${input.node}` }, now.monotonicMs);
         return;
       case 'handOver':
         this.#handOver(now);
@@ -465,9 +464,9 @@ export class NodeLoop {
   }
 
   #request(requester: Requester, request: ClientRequest, now: Instant): void {
-    const successor = this.successor();
-    if (successor === null) this.#clients.request(requester, request, now);
-    else this.#out.answer(requester, refused('noLeader', replacedText(this.#options.raft.self, successor)));
+    const admitted = this.#coordinator.replacement.admit(this.#options.raft.self, request, now.monotonicMs);
+    if (admitted.ok) this.#clients.request(requester, request, now);
+    else this.#out.answer(requester, admitted);
   }
 
   /** Nobody waits for the reply: the command is proposed again until it is applied. */

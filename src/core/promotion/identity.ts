@@ -25,10 +25,11 @@ export const serverIdentitySchema = z.object({
   /**
    * The id of another pollux installation, found on the server. `hasSteered`: that installation has controlled this
    * process; otherwise the id came from the configuration file. `rank` is set if the server has a signed one. A
-   * predecessor from which this tier may take the server is not listed.
+   * predecessor from which this tier may take the server is not listed. `probedWithinMs`: the tier with that rank has
+   * probed the server less than this long ago. It is set only if the rank was signed for this very server.
    */
   otherTier: z
-    .object({ id: z.string(), hasSteered: z.boolean(), rank: tierRankSchema.optional() })
+    .object({ id: z.string(), hasSteered: z.boolean(), rank: tierRankSchema.optional(), probedWithinMs: countSchema.optional() })
     .nullable(),
   /**
    * The group that the server's data belongs to, according to a marker that this pollux installation wrote into the

@@ -159,6 +159,8 @@ export const resolvedAddressSchema = z.strictObject({
 const replicaSchema = declaredReplicaSchema.extend({
   /** Set while an unknown server answers at this replica's address (`groups/unknown-servers.ts`). */
   stranger: unknownServerKindSchema.optional(),
+  /** Set beside `stranger` while the server carries the mark of a tier that succeeds this one (`tier/succession.ts`). */
+  isOfSuccessor: z.literal(true).optional(),
   /**
    * The process (run id) that pollux has fenced and admitted. After a restart the server cannot vouch for
    * acknowledged writes in a failover, until it is admitted again.
@@ -820,7 +822,7 @@ export const STATE_FIELDS = {
   restoredEpoch: fromLevel(2, single(epochSchema, epoch(0))),
   /** The tiers that this one has replaced by a recovery or a restore (`tier/succession.ts`). */
   predecessors: fromLevel(SUCCESSION_LEVEL, single<readonly string[]>(predecessorsSchema, [])),
-  /** The tier that has replaced this one. Once it is set, no node manages a broker or names a master. */
+  /** The tier that has replaced this one. While it is set, no node manages a broker or names a master. */
   successor: fromLevel(SUCCESSION_LEVEL, single(successorSchema.nullable(), null)),
   /** Always empty. The field remains because older releases write it into snapshots. */
   behaviourFlags: behaviourFlags(),

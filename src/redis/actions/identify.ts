@@ -6,6 +6,7 @@
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { ControlOutcome, SettingDeviation } from '../../core/promotion/control.ts';
 import type { ServerIdentity } from '../../core/promotion/identity.ts';
+import type { TierRank } from '../../core/state/tier/succession-state.ts';
 import { KEEPER_USER, sessionOrderOf } from '../access-rules.ts';
 import { type ControlConnection, openKeeper, openUnprepared, reportFrom } from '../control-connection.ts';
 import { DATA_MARK_LIBRARY, readDataMark } from '../data-mark.ts';
@@ -13,9 +14,11 @@ import { countKeys, type InfoFields, integerField, REPORT_SECTIONS } from '../in
 import { MIN_REPLICAS_OUT_OF_REACH } from '../limits.ts';
 import { type ActionStep, failed, type Stop, stop, taken } from '../outcome.ts';
 import {
+  boundMark,
   isInherited,
   otherTierMarks,
   provenRanks,
+  recentProbes,
   refuseLivingTier,
   tierMark,
   tierOfMark,
@@ -74,6 +77,17 @@ const wasSteered = (fields: InfoFields): boolean =>
 const asCount = (value: bigint | null): number =>
   Math.min(Math.max(0, Number(value)), Number.MAX_SAFE_INTEGER);
 
+/** How lately a node of the tier with this rank has probed the server. Empty if the server lists no such probe. */
+async function readNewestProbe(
+  session: ControlConnection,
+  { id }: TierRank,
+): Promise<{ readonly probedWithinMs?: number }> {
+  const clients = await session.ask(['CLIENT', 'LIST']);
+  const probes = clients.ok ? recentProbes(String(clients.value)) : [];
+  const ages = probes.filter(({ name }) => name === tierMark(id)).map(({ withinMs }) => withinMs);
+  return ages.length === 0 ? {} : { probedWithinMs: Math.min(...ages) };
+}
+
 type Visit = {
   readonly session: ControlConnection;
   readonly knowsKeeper: boolean;
@@ -103,10 +117,12 @@ async function readIdentity(
   const report = reportFrom(fields.value);
   if (!report.ok) return report;
   const names = users.ok ? users.value : [];
-  const inherits = target.tier !== undefined && isInherited(settings.steeringSecret, target.tier, names);
+  const inherits = target.tier !== undefined && isInherited(settings.steeringSecret, target, target.tier, names);
   const otherMarks = inherits ? [] : otherTierMarks(names, tierId);
   const [otherMark] = otherMarks;
-  const [rank] = provenRanks(settings.steeringSecret, otherMarks);
+  const [rank] = provenRanks(settings.steeringSecret, target, otherMarks);
+  const isBound = rank !== undefined && otherMarks.includes(boundMark(settings.steeringSecret, target, rank));
+  const probed = isBound ? await readNewestProbe(session, rank) : {};
   const hasSteered = names.some((name) => sessionOrderOf(name) !== null);
   const unknownKeeper = users.ok && !names.includes(KEEPER_USER) ? 'none' : 'other';
   return taken({
@@ -115,7 +131,7 @@ async function readIdentity(
     unsavedChanges: asCount(integerField(fields.value, 'rdb_changes_since_last_save')),
     keeper: knowsKeeper ? 'own' : unknownKeeper,
     otherTier:
-      otherMark === undefined ? null : { id: tierOfMark(otherMark), hasSteered, ...(rank && { rank }) },
+      otherMark === undefined ? null : { id: tierOfMark(otherMark), hasSteered, ...(rank && { rank }), ...probed },
     dataOf: mark.ok && mark.value?.tierId === tierId ? mark.value.group : null,
     isFenced: fence.ok && fence.value[1] === MIN_REPLICAS_OUT_OF_REACH,
     wasSteered: wasSteered(fields.value) || (inherits && hasSteered),

@@ -74,6 +74,7 @@ export const everyCommand: { readonly [Type in Command['type']]: Extract<Command
     type: 'tier.noteSuccessor',
     successor: { rank: { id: 'later', origin: 'tier', epoch: epoch(70_000_000) }, provenBy: 'node pollux-b' },
   },
+  'tier.resume': { type: 'tier.resume', successorId: 'later', by: '', wallMs: 1 },
   'restore.begin': { type: 'restore.begin', epoch: epoch(9), detail: '', by: '', wallMs: 1 },
   'restore.master': {
     type: 'restore.master',

@@ -16,6 +16,7 @@ import {
   wallMsSchema,
 } from '../state-parts.ts';
 import { addChange } from '../tier/history.ts';
+import { RESUME_LEVEL } from '../tier/succession-state.ts';
 import { IDENTITY_LEVEL } from './accounts.ts';
 import { refuseUnknownReplica, requireGroup } from './group-changes.ts';
 
@@ -28,6 +29,8 @@ const noteUnknownServerSchema = z.strictObject({
    * address again.
    */
   stranger: unknownServerKindSchema.nullable(),
+  /** The server carries a successor's mark, so this tier gives up the whole group. */
+  isOfSuccessor: z.literal(true).optional(),
   /** A line for the history, if `pollux server take` took the server. */
   taken: z.strictObject({ by: textSchema, detail: detailSchema, wallMs: wallMsSchema }).optional(),
 });
@@ -36,14 +39,14 @@ function noteStranger(
   store: MutableMetadata,
   command: Replicated<typeof noteUnknownServerSchema>,
 ): Result<null> {
-  const { key, stranger, taken } = command;
+  const { key, stranger, isOfSuccessor, taken } = command;
   const found = requireGroup(store, key);
   if (!found.ok) return found;
   const group = found.value;
   const before = findReplica(group, command.replica);
   if (before === null) return refuseUnknownReplica(group, command.replica, 'replica');
-  const { stranger: _former, ...declared } = before;
-  const after = stranger === null ? declared : { ...declared, stranger };
+  const { stranger: _former, isOfSuccessor: _wasOfSuccessor, ...declared } = before;
+  const after = stranger === null ? declared : { ...declared, stranger, ...(isOfSuccessor && { isOfSuccessor }) };
   store.groups.set(key, { ...group, replicas: group.replicas.map((one) => (one === before ? after : one)) });
   if (taken !== undefined)
     addChange(store, { scope: { kind: 'group', group: key }, change: 'groupSet', ...taken });
@@ -51,5 +54,6 @@ function noteStranger(
 }
 
 export const UNKNOWN_SERVER_COMMANDS = [
-  groupCommandRule(noteUnknownServerSchema, noteStranger, 'routes', { command: IDENTITY_LEVEL }),
+  groupCommandRule(noteUnknownServerSchema, noteStranger, 'routes', {
+ command: IDENTITY_LEVEL, fields: { isOfSuccessor: RESUME_LEVEL } }),
 ] as const;

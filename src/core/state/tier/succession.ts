@@ -8,8 +8,9 @@ import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
 import type { MetadataState, MutableMetadata } from '../state.ts';
-import type { Replicated } from '../state-parts.ts';
-import { SUCCESSION_LEVEL, successorSchema, type TierRank } from './succession-state.ts';
+import { opaqueSchema, type Replicated, textSchema, wallMsSchema } from '../state-parts.ts';
+import { addChange } from './history.ts';
+import { RESUME_LEVEL, SUCCESSION_LEVEL, successorSchema, type TierRank } from './succession-state.ts';
 
 type Ranked = Pick<MetadataState, 'tierId' | 'predecessors' | 'restoredEpoch'>;
 
@@ -44,7 +45,7 @@ export function predecessorsAfter(held: Ranked, saved: Ranked): string[] {
   return others.toSpliced(1, Math.max(0, others.length - LIMITS.predecessors));
 }
 
-/** Records for good that this tier was replaced, so that nodes which have not met the successor stop too. */
+/** Records that this tier was replaced, so that nodes which have not met the successor stop too. */
 const noteSuccessorSchema = z.strictObject({
   type: z.literal('tier.noteSuccessor'),
   successor: successorSchema,
@@ -60,6 +61,31 @@ function noteSuccessor(
   return accepted(null);
 }
 
+/** Takes the stop back. The command names the successor, so that a repetition cannot take back the stop for a later one. */
+const resumeSchema = z.strictObject({
+  type: z.literal('tier.resume'),
+  successorId: opaqueSchema,
+  by: textSchema,
+  wallMs: wallMsSchema,
+});
+
+export const refuseOtherSuccessor = ({ id }: TierRank, namedId: string) =>
+  refused('invalidRequest', `Nothing was changed: this tier has stopped for tier ${id}, not for ${namedId}.`, {
+    field: 'successor',
+  });
+
+/** It is accepted without a committed successor too, because a node may have stopped before it could commit that. */
+function resume(store: MutableMetadata, { successorId, by, wallMs }: Replicated<typeof resumeSchema>): Result<null> {
+  const { successor } = store;
+  if (successor !== null && successor.rank.id !== successorId)
+    return refuseOtherSuccessor(successor.rank, successorId);
+  store.successor = null;
+  const detail = `resumed after the stop for tier ${successorId}`;
+  addChange(store, { scope: { kind: 'all' }, change: 'membersChanged', by, detail, wallMs });
+  return accepted(null);
+}
+
 export const SUCCESSION_COMMANDS = [
   commandRule(noteSuccessorSchema, noteSuccessor, 'routes', { command: SUCCESSION_LEVEL }),
+  commandRule(resumeSchema, resume, 'routes', { command: RESUME_LEVEL }),
 ] as const;

@@ -10,6 +10,7 @@ import { commandFor, commandLine } from '../../../primitives/command-line.ts';
 import type { Instant } from '../../../primitives/instant.ts';
 import { acknowledgingCount, activeSyncSet, isLostToOtherTier, masterOf } from '../../../state/queries.ts';
 import type { BrokerGroup, GroupPhase, Replica, SyncSet } from '../../../state/state.ts';
+import { lostGroupText } from '../identity/unknown-server-texts.ts';
 import { heldAdvice } from './master-texts.ts';
 import { feedsSlave, neededAcknowledgements, receivesFrom, recordProgress } from './progress.ts';
 
@@ -22,8 +23,7 @@ type Subject = {
 
 /** Why the group takes no writes, and what an operator can do. Null if nothing shows an outage. */
 export function outageOf(context: Context, group: BrokerGroup, now: Instant): string | null {
-  if (isLostToOtherTier(group))
-    return 'Another tier has taken most of its servers, so these nodes name no master. If that tier has replaced this one, stop these nodes';
+  if (isLostToOtherTier(group)) return lostGroupText(group);
   if (group.phase.kind !== 'active') return stalledText(context, group, group.phase);
   const master = masterOf(group);
   if (master === null) return null;

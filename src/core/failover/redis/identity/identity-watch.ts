@@ -15,12 +15,14 @@ import type { GroupRun } from '../../../leader/group-run.ts';
 import type { Incarnation, ReplicaId } from '../../../primitives/identifiers.ts';
 import { type Instant, pauseMs } from '../../../primitives/instant.ts';
 import { BLACKHOLE, type ControlOutcome } from '../../../promotion/control.ts';
-import { judgeIdentity, type ServerIdentity } from '../../../promotion/identity.ts';
+import type { ServerIdentity } from '../../../promotion/identity.ts';
 import { IDENTITY_LEVEL, isBeingAdopted } from '../../../state/groups/accounts.ts';
 import { isBeingRestored, isLostToOtherTier } from '../../../state/queries.ts';
 import type { BrokerGroup, Replica } from '../../../state/state.ts';
 import { resistsFence } from '../retained.ts';
-import { controlSubject, lockedOutPeer, type ReplicaContext, refOf, takeServer } from './taking.ts';
+import type { ReplicaContext } from './replica-context.ts';
+import { stopForRunningSuccessor, successorOn, verdictOn } from './successors.ts';
+import { controlSubject, lockedOutPeer, refOf, takeServer } from './taking.ts';
 import {
   holdingsText,
   lockedOutText,
@@ -92,9 +94,10 @@ function watchReplica(subject: ReplicaContext, run: GroupRun): void {
     if (now.monotonicMs < watch.dueMs || context.dispatcher.isBusy(ref)) return;
     watch.questions += 1;
     watch.dueMs = now.monotonicMs + pauseMs(ASK_AGAIN_MS, watch.questions);
-    controlSubject(subject, { kind: 'identify', isRequested: false }, (told, after) =>
-      heed(after, watch, told),
-    );
+    controlSubject(subject, { kind: 'identify', isRequested: false }, (told, after) => {
+      if (told.kind === 'identified') stopForRunningSuccessor(after, run, told.identity, now.monotonicMs);
+      if (context.replacement.successor() === null) heed(after, watch, told);
+    });
     return;
   }
   watch.questions = 0;
@@ -172,16 +175,10 @@ function isCutOffFromItsGroup(subject: ReplicaContext): boolean {
 
 function applyIdentity(subject: ReplicaContext, watch: IdentityWatch, identity: ServerIdentity): void {
   const { context, group, replica } = subject;
-  const rank = identity.otherTier?.rank;
-  if (
-    rank !== undefined &&
-    context.replacement.meet({ rank, provenBy: `server ${replica.id} of ${group.key}` })
-  )
-    return;
   const { incarnation } = identity.report;
   // If the state has this run id, pollux has controlled the process, even if CONFIG RESETSTAT has erased the traces.
   const wasSteered = identity.wasSteered || incarnation === replica.incarnation;
-  const verdict = judgeIdentity(group, { ...identity, wasSteered }, context.state().groups.values());
+  const verdict = verdictOn(context, group, { ...identity, wasSteered });
   const takesWrites =
     identity.report.role === 'master' &&
     !identity.isFenced &&
@@ -202,7 +199,7 @@ function applyIdentity(subject: ReplicaContext, watch: IdentityWatch, identity: 
       text,
       takesWrites: takesWrites && cause !== 'otherGroup',
     });
-    if (cause === 'otherTier') noteStranger(subject, watch, cause);
+    if (cause === 'otherTier') noteStranger(subject, watch, cause, successorOn(context, identity) !== null);
     else if (cause !== 'severalServers' && incarnation !== replica.incarnation)
       noteStranger(subject, watch, 'otherServer');
   } else if (isBeingRestored(group) || isLostToOtherTier(group)) {
@@ -273,12 +270,14 @@ function noteStranger(
   { context, group, replica, now }: ReplicaContext,
   watch: IdentityWatch,
   stranger: NonNullable<Replica['stranger']> | null,
+  isOfSuccessor = false,
 ): void {
   // A server that another pollux tier has taken keeps the cause `otherTier`, even after that tier has released it.
   const isNoted =
     stranger === 'otherServer' ? replica.stranger !== undefined : (replica.stranger ?? null) === stranger;
-  if (isNoted || now.monotonicMs < watch.proposeDueMs) return;
+  const lacksSuccessor = isOfSuccessor && replica.isOfSuccessor === undefined;
+  if ((isNoted && !lacksSuccessor) || now.monotonicMs < watch.proposeDueMs) return;
   watch.proposeDueMs = now.monotonicMs + PROPOSE_AGAIN_MS;
-  const command = { type: 'group.noteStranger', key: group.key, replica: replica.id, stranger } as const;
+  const command = { type: 'group.noteStranger', key: group.key, replica: replica.id, stranger, ...(isOfSuccessor && { isOfSuccessor }) } as const;
   context.emit({ kind: 'propose', command, requester: null });
 }

@@ -13,21 +13,14 @@ import type { Incarnation, NodeName } from '../../../primitives/identifiers.ts';
 import type { Instant } from '../../../primitives/instant.ts';
 import { accepted, type Result, refused } from '../../../primitives/refusal.ts';
 import type { ControlAction, ControlOutcome } from '../../../promotion/control.ts';
-import { type IdentityVerdict, judgeIdentity, type ServerIdentity } from '../../../promotion/identity.ts';
+import type { IdentityVerdict, ServerIdentity } from '../../../promotion/identity.ts';
 import { isBeingAdopted } from '../../../state/groups/accounts.ts';
 import { refuseUnknownReplica, refuseWatchOnly } from '../../../state/groups/group-changes.ts';
 import { findGroup, findReplica } from '../../../state/queries.ts';
-import type { BrokerGroup, Replica } from '../../../state/state.ts';
+import type { BrokerGroup } from '../../../state/state.ts';
+import type { ReplicaContext } from './replica-context.ts';
+import { verdictOn } from './successors.ts';
 import { holdingsText, unknownServerAdvice, unknownServerText } from './unknown-server-texts.ts';
-
-/** The replica to act on, as the state describes it at `now`. Callbacks get the current time from `newest`. */
-export type ReplicaContext = {
-  readonly context: Context;
-  readonly group: BrokerGroup;
-  readonly replica: Replica;
-  readonly now: Instant;
-  readonly newest: () => Instant;
-};
 
 export const refOf = ({ group, replica }: ReplicaContext): ReplicaRef => ({
   group: group.key,
@@ -187,7 +180,7 @@ function takeIdentified(
   reply: Reply,
 ): void {
   const { context, group, replica } = subject;
-  const verdict = judgeIdentity(group, identity, context.state().groups.values());
+  const verdict = verdictOn(context, group, identity);
   const finding = findingOf(verdict);
   const plan = {
     kind: 'replicaPlan',

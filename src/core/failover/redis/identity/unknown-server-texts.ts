@@ -47,6 +47,16 @@ export function unknownServerAdvice(group: BrokerGroup, replica: Replica, { caus
   }
 }
 
+/** Why a group that was lost to another tier has no master, and the way back. */
+export function lostGroupText(group: BrokerGroup): string {
+  const taken = group.replicas.filter(({ stranger }) => stranger === 'otherTier').map(({ id }) => id);
+  const take = commandFor(group, 'server take', taken[0] ?? 'SERVER', { plan: true });
+  return (
+    `Another tier has taken ${taken.join(', ')}, so these nodes name no master of ${group.key}. ` +
+    `If that tier has replaced this one, stop these nodes. If that tier is gone, take each of these servers back: ${take}`
+  );
+}
+
 export const lockedOutText = (group: BrokerGroup, replica: Replica): string =>
   `${LOCKED_OUT}. Another server listens there, or its file was put back to an older version and it may take writes. ` +
   `This command logs in with your account, and takes the server over only if it is the group's: ${commandFor(group, 'server take', replica.id)}`;

@@ -1,0 +1,40 @@
+/** `pollux tier resume`: takes back the stop of a tier whose successor no longer runs. */
+import type { AnswerOf } from '../../contract/endpoints.ts';
+import { done } from '../outcome.ts';
+import type { Complete } from '../register.ts';
+import { lineList, type Paint, section } from '../terminal.ts';
+
+function resumeText(paint: Paint, successor: string, { resumed, finishesUpgrade }: AnswerOf<'tierResume'>): string {
+  const head = resumed
+    ? 'The tier manages its brokers again.'
+    : 'Plan: the tier manages its brokers again. Nothing was changed.';
+  const effects = [
+    `Whatever was changed in tier ${successor} is missing: groups, topics, settings and tokens.`,
+    'A Redis group of which that tier has taken a server has no master until you take the server back.',
+    'The tier stops again if it meets a running node of that tier.',
+    ...(finishesUpgrade ? ["The tier's upgrade is finished too, so every node needs this release."] : []),
+  ];
+  const next = resumed
+    ? 'Follow `pollux alerts`, which names the servers and brokers that the other tier has taken.'
+    : `Make sure that no node of tier ${successor} starts again, then repeat this command with --unsafe.`;
+  return [
+    `${lineList([head])}\n`,
+    section(paint, 'WHAT HAPPENS', lineList(effects)),
+    section(paint, 'NEXT', lineList([next])),
+  ].join('');
+}
+
+export const tierResume: Complete = (command, register) => {
+  register(
+    command
+      .argument('<successor>', 'the id of the tier that the alert tierReplaced names')
+      .option(
+        '--unsafe',
+        'resume the tier, and accept the loss of the changes that were made in the successor; without this option, the command only shows the plan',
+      ),
+    async ({ ask, paint }, { positionals: [successor], options: { unsafe = false } }) => {
+      const answer = await ask('looking for the successor', 'tierResume', { body: { successor, unsafe } });
+      return done(answer, resumeText(paint, successor, answer));
+    },
+  );
+};

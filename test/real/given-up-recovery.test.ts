@@ -1,0 +1,44 @@
+/** "Going back to the old tier" of `docs/guides/backup.md`: the lost nodes meet a recovery, which is then given up. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import type { StatusAnswer } from '../../src/contract/status.ts';
+import { eventually } from '../support/eventually.ts';
+import { isWhole, operate, prepareGround } from '../support/ground.ts';
+
+test('an operator takes back the stop for a recovery that was given up, and then its servers', async (t) => {
+  const layout = [{ group: 'orders', sites: ['idc-a', 'idc-b'] as const }];
+  const ground = await prepareGround({ layout, onShortage: 'degrade' });
+  t.after(ground.close);
+  const { tier } = ground;
+  const [inIdcA, survivor, witness] = tier.nodes;
+  const atOldTier = (line: string) => operate({ tier: { ...tier, urls: [inIdcA.httpUrl] } }, line);
+  const statusAt = async (node = inIdcA) => (await tier.call('GET', '/v1/status', undefined, node)).body as StatusAnswer;
+  const alertOf = (name: string) =>
+    eventually(`the alert ${name}`, async () => (await statusAt()).alerts.find((alert) => alert.name === name)?.message);
+  const master = ground.groups[0]?.servers[0]?.redis.client() ?? assert.fail();
+  await master.pipeline().set('before', '1').wait(1, 0).exec().finally(() => master.disconnect());
+
+  await Promise.all(tier.nodes.map((node) => node.kill()));
+  assert.match(await operate(ground, 'member recover --unsafe --config', survivor.configFile), /No node probes/);
+  await survivor.start();
+  await eventually('the new tier has the group', async () => isWhole(await ground.group('orders')));
+  await Promise.all([inIdcA.start(), witness.start()]);
+  const resume = /pollux (tier resume \S+)$/.exec(await alertOf('tierReplaced'))?.[1] ?? assert.fail();
+  await assert.rejects(atOldTier(`${resume} --unsafe`), /stays stopped/);
+
+  await survivor.kill();
+  await assert.rejects(atOldTier('tier resume another-tier --unsafe'), /not for another-tier/);
+  assert.match(await atOldTier(resume), /Nothing was changed/);
+  await eventually('the tier is resumed', () => atOldTier(`${resume} --unsafe`));
+  await assert.rejects(atOldTier(`${resume} --unsafe`), /has not stopped/);
+
+  for (const server of ['orders-1', 'orders-2']) {
+    await alertOf('otherTier');
+    await eventually(`${server} is taken`, () => atOldTier(`server take orders ${server} --unsafe`));
+  }
+  await eventually('the old tier has the group', async () => isWhole(await ground.group('orders')));
+  for (const { redis } of ground.groups[0]?.servers ?? []) {
+    const client = redis.client();
+    assert.equal(await client.get('before').finally(() => client.disconnect()), '1');
+  }
+});
