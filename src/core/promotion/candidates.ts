@@ -349,13 +349,14 @@ function judgeDisputed(input: CandidateInput, phase: Fencing): Judged {
 
 /**
  * Finds the best candidate, and what is missing to prove its promotion lossless. For an operator's failover, it first
- * tries without the old master, so that the old master is reinstated only if there is no other way.
+ * tries without the old master, so that the old master is reinstated only if there is no other way, or if it was named.
  */
 function judge(input: CandidateInput, phase: Fencing): Judged {
   const { group, reads } = input;
   if (reads.some(({ report }) => report.impossible !== undefined)) return judgeDisputed(input, phase);
   const all = judgeReads(input, phase, coverageOf(group, reads));
-  if (phase.reason !== 'operatorFailover' || all.best?.replica !== group.master) return all;
+  const leavesMaster = phase.reason === 'operatorFailover' && phase.preferred !== group.master;
+  if (!leavesMaster || all.best?.replica !== group.master) return all;
   const others = reads.filter((read) => read.replica !== group.master);
   const moved = judgeReads(input, phase, coverageOf(group, others));
   return moved.shortfall === null ? moved : all;

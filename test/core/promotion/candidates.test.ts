@@ -125,6 +125,11 @@ describe('candidates', () => {
     assert.equal(short(choose([read(M, 130n), read(B1, 130n)], phase, {}, true)), 'b1@130 proven');
   });
 
+  test('an operator’s failover to the old master promotes no other server', () => {
+    const phase: Partial<Fencing> = { reason: 'operatorFailover', preferred: M };
+    assert.equal(short(choose([read(M, 130n), read(B1, 130n), read(B2, 130n)], phase)), 'm@130 reinstated');
+  });
+
   test('below the floor nothing is proven: a server lost data behind its offset', () => {
     const choice = choose([read(B1, 100n), read(B2, 120n)], {}, { floor: 150n }, true);
     assert.equal(short(choice), 'unprovable');

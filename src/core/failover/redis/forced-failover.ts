@@ -34,13 +34,18 @@ import { asLastSeen, knowsRestarts } from './checkpoints.ts';
 import { recordOfFailover } from './detection/records.ts';
 import { shortfallText, toBeNamed, whyUnread } from './detection/shortfall.ts';
 import { reachableReads } from './detection/suspicion.ts';
+import { refuseMasterAsTarget } from './planned-move.ts';
 
 type Wish = Pick<Extract<ClientRequest, { type: 'failover' }>, 'to' | 'unsafe'>;
 
-/** Whether the process that the current epoch has promoted still answers as a master. */
+/** Whether the process that the current epoch has promoted still answers, and has not been demoted since. */
 function isServing(context: Context, group: BrokerGroup, now: Instant): boolean {
   const report = group.master === null ? null : context.freshReport(group, group.master, now);
-  return report?.role === 'master' && report.incarnation === group.reigns.at(-1)?.incarnation;
+  const promoted = group.reigns.at(-1);
+  if (report === null || report.incarnation !== promoted?.incarnation) return false;
+  // For a moment after a failover, the latest probe still shows the new master as it was before its promotion.
+  const isFromBefore = report.lineage !== promoted.lineage && report.offset <= promoted.cut;
+  return report.role === 'master' || isFromBefore;
 }
 
 /** Whether an operator's failover has begun this epoch at a loss, and the group needs no further one. */
@@ -50,9 +55,9 @@ const hasAcceptedLoss = (context: Context, group: BrokerGroup): boolean =>
   context.alerts.find('unprovable', aboutGroup(group.key)) === null;
 
 /**
- * Refuses a failover that has been made already, as when the command is repeated. A failover leaves the old master out
- * if it can, so it would promote another server than the wanted one. A master that has restarted or was fenced may be
- * named, because only a promotion lets it take writes again.
+ * Refuses a failover that has been made already, as when the command is repeated. It would interrupt the group's writes
+ * for nothing, or promote another server than the wanted one. A master that has restarted or was fenced may be named,
+ * because only a promotion lets it take writes again.
  */
 export function checkNotRepeated(
   context: Context,
@@ -62,8 +67,11 @@ export function checkNotRepeated(
 ): Result<null> {
   const { key, phase, master } = group;
   const field = { field: 'to' };
-  if (phase.kind === 'promoting' && phase.candidate === to)
-    return refused('busy', `${to} is being promoted to the master of ${key} already.`, field);
+  if (phase.kind === 'promoting' && phase.candidate === to) {
+    const { incarnation } = context.freshReport(group, to, now) ?? phase;
+    if (incarnation === phase.incarnation)
+      return refused('busy', `${to} is being promoted to the master of ${key} already.`, field);
+  }
   if (phase.kind !== 'active') return accepted(null);
   if (to === null) {
     const message = `A forced failover has made ${master} the master of ${key} already. To replace it, name another server.`;
@@ -72,7 +80,7 @@ export function checkNotRepeated(
   }
   if (to !== master) return accepted(null);
   if (isServing(context, group, now))
-    return refused('duplicateName', `${to} is the master of ${key} already.`, field);
+    return refuseMasterAsTarget(group);
   if (context.freshReport(group, to, now) !== null) return accepted(null);
   const why = whyUnread(context, group, to, now);
   const message = `Nothing was done: ${to} is the master of ${key}, and ${why}. Name the server that is to replace it.`;

@@ -456,9 +456,11 @@ function refuseWanted({ group, to }: MoveQuestion, from: Replica): Result<null> 
       expected: group.replicas.map(({ id }) => id).join(', '),
     });
   }
-  if (to !== from.id) return accepted(null);
-  return refused('duplicateName', `${to} is the master of ${group.key} already.`, { field: 'to' });
+  return to === from.id ? refuseMasterAsTarget(group) : accepted(null);
 }
+
+export const refuseMasterAsTarget = ({ master, key }: BrokerGroup): Result<null> =>
+  refused('duplicateName', `${master} is the master of ${key} already.`, { field: 'to' });
 
 /** A move compares the offsets of master and slave, so it is lossless only if the brokers report them truly. */
 function refuseDisbelieved({ group, reportOf }: MoveQuestion): Result<null> {

@@ -192,6 +192,19 @@ test('a repeated forced move promotes no other server than the named one', () =>
   assert.equal(tier.phase(), 'active 2');
 });
 
+test('a repeated forced move is refused also before a probe has shown the new master in its role', () => {
+  const tier = adoptedGroup();
+  const move = { type: 'failover', group: KEY, to: B1, unsafe: true, by: 'eve' } as const;
+  tier.control = (request, node) => {
+    const outcome = tier.servers.control(request, node);
+    if (request.action.kind === 'promote') tier.servers.of(B1).state = 'hung';
+    return outcome;
+  };
+  tier.ask(move);
+  tier.until(() => tier.phase() === 'active 2', 'a new epoch');
+  assert.match(messageOf(tier.ask(move)), /b1 is the master of main\/orders already/);
+});
+
 test('a forced move is refused for what is unknown and while another one is under way', () => {
   const tier = adoptedGroup();
   const move = { type: 'failover', group: KEY, to: B1, unsafe: false, by: 'eve' } as const;
