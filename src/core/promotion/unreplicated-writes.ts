@@ -89,13 +89,14 @@ function failureOf(state: MetadataState, move: HistoryRecord | null): TailFailur
 }
 
 const ONLY_FROM_MASTER = 'pollux can read them only from a server that still runs as a master';
+const NOT_READ_YET = 'it still runs as a master, and pollux has not read them yet';
 const ONLY_COPY = 'The retained servers hold the only copy.';
 
 function judgeMeasured(
   state: MetadataState,
   group: BrokerGroup,
   id: ReplicaId,
-  { lineage, offset }: ServerReport,
+  { lineage, offset, role }: ServerReport,
   { epoch, cut }: StreamFork,
 ): WritesFinding {
   const finding = { replica: id, epoch };
@@ -109,7 +110,7 @@ function judgeMeasured(
     const detail = `${id} holds ${counted(writes, 'write')} that the master lacks, and ${tail.node} has saved a copy.`;
     if (!isFileGone(state, move, tail)) return { ...finding, state: 'saved', detail };
   }
-  const why = failureOf(state, move)?.why ?? ONLY_FROM_MASTER;
+  const why = failureOf(state, move)?.why ?? (role === 'master' ? NOT_READ_YET : ONLY_FROM_MASTER);
   const detail = `${id} holds ${sizeText(Number(offset - cut))} of writes and pings that the master lacks, and they are not saved: ${why}. ${ONLY_COPY}`;
   return { ...finding, state: 'notSaved', detail };
 }
@@ -121,10 +122,12 @@ export function judgeRetained(
   id: ReplicaId,
   report: ServerReport | null,
 ): WritesFinding {
-  // A server that still runs as a master can take further writes.
-  const isAtRest = report !== null && !report.loading && report.role === 'slave';
-  const fork = isAtRest ? forkOf(group, id, report) : null;
-  if (report !== null && fork !== null) return judgeMeasured(state, group, id, report, fork);
+  const isLoaded = report !== null && !report.loading;
+  const isAtRest = isLoaded && report.role === 'slave';
+  const fork = isLoaded ? forkOf(group, id, report) : null;
+  // A server that still runs as a master can take further writes, so its offset cannot prove that it has none.
+  if (isLoaded && fork !== null && (isAtRest || report.offset > fork.cut))
+    return judgeMeasured(state, group, id, report, fork);
   const mayHold = `${id} may hold writes that the master lacks`;
   const epoch = isAway(group, id) ? (restoreCutOf(group)?.epoch ?? null) : null;
   const failure = epoch === null ? null : failureOf(state, findMove(state, group.key, epoch));

@@ -101,6 +101,12 @@ test('a copy that is cut short, older than the server, or on a removed node does
   }
 });
 
+test('an old master that has just returned is not released before its writes are read', async () => {
+  const tier = await recovered(fencedAt(3_048n, { role: 'master' }));
+  assert.match(await tier.shown(), /orders-1 holds 2 KiB .* has not read them yet/);
+  assert.deepEqual([(await tier.pollux(RESYNC)).exit, tier.isRetained()], [1, true]);
+});
+
 test('a server whose writes are saved, or that has none, is overwritten without a question', async () => {
   for (const [offset, finding] of [
     [3_048n, /orders-1 holds 20 writes that the master lacks, and node-b has saved a copy/],
