@@ -83,6 +83,21 @@ function keepHistory(next: MutableMetadata, held: MetadataState): void {
   next.brokerSetHistory = held.brokerSetHistory;
 }
 
+/**
+ * Refuses to recover a tier that a recovery has made, as when the command is repeated. That would take every group's
+ * master away again, and forget where the writes of the cut-off servers begin. A further recovery serves only to outrank
+ * another tier: one that has stopped this tier, or one above whose epoch the operator wants to begin.
+ */
+export function checkNotRecovered({ formerState }: Recovery, { self, epoch }: RecoveryTerms): Result<null> {
+  const { members, restoredEpoch, successor } = formerState;
+  const isOnlyVoter = [...members.values()].every(({ name, isLearner }) => name === self || isLearner);
+  if (!isOnlyVoter || restoredEpoch === 0 || successor !== null || epoch !== null) return accepted(null);
+  return refused(
+    'invalidRequest',
+    `Nothing was changed, because ${self} is a recovered tier already, and its only voter. Start the node. To outrank yet another tier, name a higher epoch than ${restoredEpoch} with --epoch.`,
+  );
+}
+
 export function planRecovery(log: RestoredLog, terms: RecoveryTerms): Result<Recovery> {
   const { self, configured, newTierId, wallMs, epoch } = terms;
   const held = stateOf(log);

@@ -1,7 +1,7 @@
 /** What `pollux member recover` does to the data directory of a stopped node. `backup/recovery.ts` decides the content. */
 import { randomUUID } from 'node:crypto';
 import { resolve } from 'node:path';
-import { planRecovery } from '../backup/recovery.ts';
+import { checkNotRecovered, planRecovery } from '../backup/recovery.ts';
 import { judgeServers, judgeVoters, type ServerFinding, type VoterFinding } from '../backup/recovery-guard.ts';
 import { serversToAsk } from '../backup/server-tests.ts';
 import type { RecoverNode } from '../cli/local-node.ts';
@@ -92,6 +92,8 @@ export const recoverNode: RecoverNode = async ({ config, epoch, isApplied, assum
     };
     const recovery = planRecovery(await log.load(), terms);
     if (!recovery.ok) return recovery;
+    const isNew = checkNotRecovered(recovery.value, terms);
+    if (!isNew.ok) return isNew;
     const checked = await checkMajorityLost(
       configuration,
       log.identity().tierId,
