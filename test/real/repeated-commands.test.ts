@@ -92,7 +92,7 @@ const differenceOf = (before: readonly string[], after: readonly string[]): stri
 ];
 
 async function runTwice(scene: Scene, row: Row): Promise<void> {
-  const { line, token, renews = [] } = row;
+  const { line, changes, token, renews = [] } = row;
   await row.given?.(scene);
   scene.called.clear();
   const atFirst = await scene.picture(renews);
@@ -100,7 +100,11 @@ async function runTwice(scene: Scene, row: Row): Promise<void> {
   await row.until?.(scene);
   const once = await scene.picture(renews);
   // A picture that misses the first run's change would miss the second's too.
-  if (row.changesNothing === undefined) assert.notDeepEqual(differenceOf(atFirst, once), []);
+  const changed = differenceOf(atFirst, once);
+  assert.ok(
+    changed.some((one) => one.includes(changes)),
+    `the first run has not changed "${changes}", but:\n${changed.join('\n')}`,
+  );
 
   const { exit, stdout, stderr } = await scene.run(line, token);
   assert.deepEqual(differenceOf(once, await scene.picture(renews)), []);

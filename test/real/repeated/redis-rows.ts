@@ -56,12 +56,12 @@ const STOCK = '--server {stock-1}@idc-a --server {stock-2}@idc-b --policy any-on
 const PASSWORD = 'a-password-that-is-long-enough-0123456789';
 
 const GROUP_ROWS: readonly Row[] = [
-  row('group adopt --sentinel {sentinel} --site {legacy-1}=idc-a --site {legacy-2}=idc-b', 'groupAdopt', {
+  row('group adopt --sentinel {sentinel} --site {legacy-1}=idc-a --site {legacy-2}=idc-b', 'groupAdopt', 'groups.default/legacy.master', {
     given: startSentinel,
     until: (scene) => scene.isWhole('legacy'),
   }),
-  row('group release legacy --to-sentinels', ['groupRemove', 'releaseToSentinels']),
-  row('group apply {folder}/groups.yaml', 'groupAdd', {
+  row('group release legacy --to-sentinels', ['groupRemove', 'releaseToSentinels'], 'groups.default/legacy.master'),
+  row('group apply {folder}/groups.yaml', 'groupAdd', 'groups.default/cache.master', {
     async given(scene) {
       await startPair(scene, 'cache');
       const servers = `${scene.server('cache-1').address}@idc-a, ${scene.server('cache-2').address}@idc-b`;
@@ -69,52 +69,50 @@ const GROUP_ROWS: readonly Row[] = [
     },
     until: (scene) => scene.isWhole('cache'),
   }),
-  row('group set cache --cooldown 1m', 'groupChange'),
-  row('group align cache --set maxmemory=1gb', 'groupAlign', {
-    changesNothing: 'it changes only the settings of the servers',
-  }),
-  row('group reader add cache metrics --exporter --out {folder}/exporter', 'readerAdd'),
-  row('group reader remove cache metrics', 'readerRemove'),
-  row('group password change cache --from {folder}/password', 'passwordChange', {
+  row('group set cache --cooldown 1m', 'groupChange', 'cache.cooldownMs = 60000'),
+  row('group align orders-a --set maxmemory=1gb', 'groupAlign', 'master.maxmemory'),
+  row('group reader add cache metrics --exporter --out {folder}/exporter', 'readerAdd', 'cache.readers'),
+  row('group reader remove cache metrics', 'readerRemove', 'cache.readers'),
+  row('group password change cache --from {folder}/password', 'passwordChange', 'change.password.hash', {
     async given(scene) {
       scene.write('password', PASSWORD);
       await eventually('the users are known', async () => /default/.test(await scene.must('group password list cache')));
     },
     renews: ['overlap', 'revision', 'passwordsRevision', 'text'],
   }),
-  row('group password finish cache', 'passwordFinish'),
-  row('group access cache --announce-port cache-2={port}', 'groupAccessSet', {
+  row('group password finish cache', 'passwordFinish', 'change.overlap'),
+  row('group access cache --announce-port cache-2={port}', 'groupAccessSet', 'endpoints.announced', {
     given: async (scene) => scene.values.set('port', String(await freePort())),
   }),
-  row('group release cache', 'groupRemove'),
-  row(`group add stock ${STOCK} --watch-only`, 'groupAdd', {
+  row('group release cache', 'groupRemove', 'groups.default/cache.master'),
+  row(`group add stock ${STOCK} --watch-only`, 'groupAdd', 'groups.default/stock.watchOnly', {
     given: (scene) => startPair(scene, 'stock'),
     until: (scene) => eventually('stock has a master', async () => (await scene.ground.group('stock')).master),
   }),
-  row('group take stock', 'groupTake', { until: (scene) => scene.isWhole('stock') }),
-  row('server take stock stock-2 --unsafe', 'replicaTake', {
+  row('group take stock', 'groupTake', 'stock.watchOnly = false', { until: (scene) => scene.isWhole('stock') }),
+  row('server take stock stock-2 --unsafe', 'replicaTake', 'stock.replicas.1.stranger', {
     given: replaceSlaveByUnknownServer,
     until: (scene) => scene.isWhole('stock'),
   }),
-  row('group acknowledge stock', 'groupAcknowledge', { given: failOverAutomatically }),
-  row('group failover stock --unsafe --to stock-1 --reason gone', 'failover', { given: loseLastCopy }),
-  row('server resync stock stock-2', 'replicaRelease'),
-  row('group release stock', ['groupRemove', 'releaseRetry'], { renews: ['requestedWallMs'] }),
-  row('group release stock --forget', 'releaseForget'),
+  row('group acknowledge stock', 'groupAcknowledge', 'stock.cooldown = null', { given: failOverAutomatically }),
+  row('group failover stock --unsafe --to stock-1 --reason gone', 'failover', 'stock.master = stock-1', { given: loseLastCopy }),
+  row('server resync stock stock-2', 'replicaRelease', 'stock.retained'),
+  row('group release stock', ['groupRemove', 'releaseRetry'], 'groups.default/stock.master', { renews: ['requestedWallMs'] }),
+  row('group release stock --forget', 'releaseForget', 'releases.default/stock'),
 ];
 
 const isWhole = { until: (scene: Scene) => scene.isWhole('orders-a') };
 
 const SERVER_ROWS: readonly Row[] = [
-  row('group switchover orders-a --to orders-a-2', 'switchover', isWhole),
-  row('group failover orders-a --to orders-a-1', 'failover', isWhole),
-  row('server add orders-a added={added}@idc-b', 'replicaAdd', { given: (scene) => scene.startServer('added') }),
-  row('server drain orders-a added', 'replicaOrder'),
-  row('server resume orders-a added', 'replicaOrder'),
-  row('server replace orders-a added newer={newer}@idc-b', 'replicaAdd', {
+  row('group switchover orders-a --to orders-a-2', 'switchover', 'orders-a.master = orders-a-2', isWhole),
+  row('group failover orders-a --to orders-a-1', 'failover', 'orders-a.master = orders-a-1', isWhole),
+  row('server add orders-a added={added}@idc-b', 'replicaAdd', '.id = added', { given: (scene) => scene.startServer('added') }),
+  row('server drain orders-a added', 'replicaOrder', 'orders-a.replicas.3'),
+  row('server resume orders-a added', 'replicaOrder', 'orders-a.replicas.3'),
+  row('server replace orders-a added newer={newer}@idc-b', 'replicaAdd', '.id = newer', {
     given: (scene) => scene.startServer('newer'),
   }),
-  row('server remove orders-a newer', 'replicaOrder', isWhole),
+  row('server remove orders-a newer', 'replicaOrder', '.id = newer', isWhole),
 ];
 
 /** An evacuation or a return that finds nothing to move is recorded all the same. */
@@ -125,27 +123,27 @@ const holds = (scene: Scene) =>
   eventually('the rotation holds', async () => (await scene.state()).reports.at(-1)?.steps[1]?.state === 'running');
 
 const DRILL_ROWS: readonly Row[] = [
-  row('drill rotation idc-a --hold 1h --no-wait', 'rotationBegin', { until: holds }),
-  row('drill pause --reason lunch', 'rotationPause'),
-  row('drill resume', 'rotationResume'),
-  row('drill abort --stay', 'rotationAbort'),
-  row('idc return idc-a --healthy 0', 'drillBegin', { renews: DRILL_RECORDS }),
-  row('idc evacuate idc-b', 'drillBegin', { renews: DRILL_RECORDS }),
-  row('idc return idc-b --abort', 'drillAbort', {
+  row('drill rotation idc-a --hold 1h --no-wait', 'rotationBegin', 'idcStates.idc-a', { until: holds }),
+  row('drill pause --reason lunch', 'rotationPause', '= lunch'),
+  row('drill resume', 'rotationResume', '= lunch'),
+  row('drill abort --stay', 'rotationAbort', 'reports.0.outcome'),
+  row('idc return idc-a --healthy 0', 'drillBegin', 'orders-a.master', { renews: DRILL_RECORDS }),
+  row('idc evacuate idc-b', 'drillBegin', 'idcStates.idc-b', { renews: DRILL_RECORDS }),
+  row('idc return idc-b --abort', 'drillAbort', 'outcome = aborted', {
     given: (scene) => scene.must('idc return idc-b --healthy 1h --no-wait'),
     until: (scene) => scene.isWhole('orders-b'),
   }),
-  row('idc return-rule --all --prefer idc-a', 'returnRuleSet'),
-  row('idc return-rule --all --remove', 'returnRuleRemove'),
-  row('idc capacity idc-a 40MB/s', 'keyValueSet'),
-  row('idc capacity idc-a --remove', 'keyValueRemove'),
+  row('idc return-rule --all --prefer idc-a', 'returnRuleSet', 'returnRules'),
+  row('idc return-rule --all --remove', 'returnRuleRemove', 'returnRules'),
+  row('idc capacity idc-a 40MB/s', 'keyValueSet', 'keyValues'),
+  row('idc capacity idc-a --remove', 'keyValueRemove', 'keyValues'),
   // Its only weekday is quiet, so that no window opens during the test.
-  row('drill schedule set never --window 02:00-03:00 --days sun --quiet sun', 'scheduleSet', {
+  row('drill schedule set never --window 02:00-03:00 --days sun --quiet sun', 'scheduleSet', 'schedules.never', {
     renews: ['setWallMs'],
   }),
-  row('drill schedule remove never', 'scheduleRemove'),
-  row('automation pause --all --for 1h', 'stopAdd', { renews: ['sinceWallMs', 'untilWallMs'] }),
-  row('automation resume --all', 'stopResume'),
+  row('drill schedule remove never', 'scheduleRemove', 'schedules.never'),
+  row('automation pause --all --for 1h', 'stopAdd', 'stops.0', { renews: ['sinceWallMs', 'untilWallMs'] }),
+  row('automation resume --all', 'stopResume', 'stops.0'),
 ];
 
 export const REDIS_ROWS: readonly Row[] = [...GROUP_ROWS, ...SERVER_ROWS, ...DRILL_ROWS];

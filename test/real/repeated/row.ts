@@ -7,19 +7,20 @@ export type Row = {
   readonly line: string;
   /** The changing endpoints that the command calls. */
   readonly calls: readonly EndpointName[];
+  /** Part of a line of the scene's picture that the first run has to add or remove. It shows that the run did its job. */
+  readonly changes: string;
   /** Prepares a situation in which the first run has work to do. */
   readonly given?: (scene: Scene) => unknown;
   /** Waits for the work that the first run has left to the tier. */
   readonly until?: (scene: Scene) => unknown;
   /** The fields that the second run may change: a period that counts from now, or the record of the request. */
   readonly renews?: readonly string[];
-  /** Why even the first run changes nothing in the picture. */
-  readonly changesNothing?: string;
   readonly token?: string;
 };
 
 export const row = (
   line: string,
   calls: EndpointName | readonly EndpointName[],
-  more: Omit<Row, 'line' | 'calls'> = {},
-): Row => ({ line, calls: [calls].flat(), ...more });
+  changes: string,
+  more: Omit<Row, 'line' | 'calls' | 'changes'> = {},
+): Row => ({ line, calls: [calls].flat(), changes, ...more });

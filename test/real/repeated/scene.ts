@@ -62,6 +62,9 @@ async function contentsOf(client: Redis, key: string): Promise<unknown> {
   return type === 'stream' ? [await client.xlen(key), await client.xinfo('GROUPS', key)] : undefined;
 }
 
+/** A node that takes the tier's place for a command that the tier has no use for. */
+type StandIn = { readonly url: string; readonly token: string; readonly state: MetadataState };
+
 export class Scene {
   readonly ground: Ground;
   readonly folder: string;
@@ -72,6 +75,7 @@ export class Scene {
   readonly #servers = new Map<string, RedisServer>();
   readonly #clients = new Map<RedisServer, Redis>();
   readonly #closers: (() => unknown)[] = [];
+  #standIn: StandIn | null = null;
 
   private constructor(ground: Ground) {
     this.ground = ground;
@@ -98,15 +102,21 @@ export class Scene {
     this.#closers.push(close);
   }
 
+  /** Sends all further command lines to this node. */
+  turnTo(standIn: StandIn): void {
+    this.#standIn = standIn;
+  }
+
   get #runningNodes(): TierNode[] {
     return this.ground.tier.nodes.filter((node) => node.isRunning());
   }
 
-  async run(line: string, token = this.ground.tier.token): Promise<Said> {
+  async run(line: string, token = this.#standIn?.token ?? this.ground.tier.token): Promise<Said> {
     const words = line
       .split(' ')
       .map((word) => word.replaceAll(/\{([\w-]+)\}/g, (_, name) => this.values.get(name) ?? assert.fail(name)));
-    const env = { POLLUX_NODES: this.#runningNodes.map(({ httpUrl }) => httpUrl).join(), POLLUX_TOKEN: token };
+    const nodes = this.#standIn?.url ?? this.#runningNodes.map(({ httpUrl }) => httpUrl).join();
+    const env = { POLLUX_NODES: nodes, POLLUX_TOKEN: token };
     // Only the real process can open a node's data directory.
     if (line.startsWith('member recover'))
       return runPollux(words, env).then(({ code, stdout, stderr }) => ({ exit: code ?? -1, stdout, stderr }));
@@ -155,6 +165,7 @@ export class Scene {
 
   /** The replicated state, the operator's files, and what the master of orders-a holds. */
   async picture(ignored: readonly string[]): Promise<string[]> {
+    if (this.#standIn !== null) return [...linesOf('', this.#standIn.state, NOT_COMPARED)];
     const files = readdirSync(this.folder, { recursive: true, withFileTypes: true })
       .filter((entry) => entry.isFile())
       .map(({ parentPath, name }) => join(parentPath, name))
@@ -181,7 +192,11 @@ export class Scene {
       const contents = await contentsOf(client, key);
       if (contents !== undefined) keys.set(key, contents);
     }
-    return { keys, hasTimeFence: (await client.info('replication')).includes('min_slaves_good_slaves') };
+    return {
+      keys,
+      maxmemory: await client.config('GET', 'maxmemory'),
+      hasTimeFence: (await client.info('replication')).includes('min_slaves_good_slaves'),
+    };
   }
 
   async #tierOfSurvivor(): Promise<string | null> {

@@ -1,5 +1,8 @@
 /** The commands for the tier itself. The last rows take its nodes away. */
 import { readFileSync, rmSync } from 'node:fs';
+import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
+import { fakeNode, TOKEN } from '../../http/fake-node.ts';
+import { closeListeners, openListener } from '../../http/listener-fixture.ts';
 import { eventually } from '../../support/eventually.ts';
 import { freePort } from '../../support/ports.ts';
 import { type Row, row } from './row.ts';
@@ -26,35 +29,45 @@ async function loseMajority(scene: Scene): Promise<void> {
   scene.values.set('survivor', survivor.configFile);
 }
 
+/** A new tier finishes its upgrade by itself. So this one is a listener before a state of the former feature level. */
+async function turnToUnfinishedUpgrade(scene: Scene): Promise<void> {
+  const node = fakeNode(FEATURE_LEVEL - 1);
+  const release = { connected: true, release: '1.2.3', featureLevel: FEATURE_LEVEL };
+  node.peers = new Map([...node.store.members.keys()].map((name) => [name, release]));
+  const { url } = await openListener(node);
+  scene.closeLater(closeListeners);
+  scene.turnTo({ url, token: TOKEN, state: node.store });
+}
+
 export const TIER_ROWS: readonly Row[] = [
-  row('init 127.0.0.1 127.0.0.2 127.0.0.3 --plain-clients --out {folder}/tier', []),
-  row('secure authority --out {folder}/authority', []),
-  row('secure enforce-tls --config {folder}/tier/pollux-a/site.yaml', []),
-  row('secure require-tokens --config {folder}/site.yaml', [], {
+  row('init 127.0.0.1 127.0.0.2 127.0.0.3 --plain-clients --out {folder}/tier', [], 'tier/pollux-a/site.yaml'),
+  row('secure authority --out {folder}/authority', [], 'authority/'),
+  row('secure enforce-tls --config {folder}/tier/pollux-a/site.yaml', [], 'tier/pollux-a/site.yaml'),
+  row('secure require-tokens --config {folder}/site.yaml', [], 'operator/site.yaml', {
     given: (scene) => scene.write('site.yaml', readFileSync(scene.ground.tier.nodes[0].configFile, 'utf8')),
   }),
-  row('secure require-session-secrets --config {folder}/site.yaml', []),
-  row('tier upgrade finish', 'upgradeFinish', { changesNothing: 'a new tier finishes its upgrade by itself' }),
-  row('tier token add deploy --out {folder}/token', 'tokenAdd'),
-  row('tier token rotate deploy --out {folder}/rotated-token', 'tokenRotate'),
-  row('tier token revoke deploy', 'tokenRevoke'),
-  row('tier restore {folder}/backup --apply', 'restore', {
+  row('secure require-session-secrets --config {folder}/site.yaml', [], 'operator/site.yaml'),
+  row('tier token add deploy --out {folder}/token', 'tokenAdd', 'tokens.deploy'),
+  row('tier token rotate deploy --out {folder}/rotated-token', 'tokenRotate', 'tokens.deploy.sha256'),
+  row('tier token revoke deploy', 'tokenRevoke', 'tokens.deploy'),
+  row('tier restore {folder}/backup --apply', 'restore', 'consumerGroups.default/ledger', {
     async given(scene) {
       await scene.must('tier backup {folder}/backup');
       await scene.must('consumer-group remove ledger');
     },
   }),
-  row('member add pollux-c --site idc-a --peer 127.0.0.1:{port} --http http://127.0.0.1:{other-port}', 'memberAdd', {
+  row('member add pollux-c --site idc-a --peer 127.0.0.1:{port} --http http://127.0.0.1:{other-port}', 'memberAdd', 'members.pollux-c', {
     given: takeFreePorts,
   }),
-  row('member update pollux-c --sentinel 127.0.0.1:{port}', 'memberUpdate', { given: takeFreePorts }),
-  row('member remove pollux-c', 'memberRemove'),
-  row('member replace pollux-w', 'memberReplace', {
+  row('member update pollux-c --sentinel 127.0.0.1:{port}', 'memberUpdate', 'pollux-c.addresses.sentinel', { given: takeFreePorts }),
+  row('member remove pollux-c', 'memberRemove', 'members.pollux-c'),
+  row('member replace pollux-w', 'memberReplace', 'pollux-w.sinceIndex', {
     given: (scene) => scene.ground.tier.nodes[2].stop(),
     until: startEmptyWitness,
   }),
-  row('group lift-fence orders-a --unsafe', 'groupLiftFence', { given: loseMajority }),
-  row('member recover --config {survivor} --unsafe', [], {
+  row('group lift-fence orders-a --unsafe', 'groupLiftFence', 'master.hasTimeFence = false', { given: loseMajority }),
+  row('member recover --config {survivor} --unsafe', [], 'tier = ', {
     given: (scene) => scene.ground.tier.nodes[1].stop(),
   }),
+  row('tier upgrade finish', 'upgradeFinish', 'featureLevel', { given: turnToUnfinishedUpgrade }),
 ];

@@ -38,41 +38,41 @@ const leaveDeadLetter = (scene: Scene) =>
   consumeUntil(scene, 'ledger', 'topic dead-letters list paid ledger', /the ledger is closed/);
 
 const STREAM_ROWS: readonly Row[] = [
-  row('topic add paid --queues orders-a=1', 'topicAdd'),
-  row('topic set paid --owner shop', 'topicChange'),
-  row('consumer-group add ledger --topic paid', 'consumerGroupAdd'),
-  row('consumer-group set ledger --max-attempts 1', 'consumerGroupChange'),
-  row('consumer-group pause ledger --reason rollout', 'consumerGroupPause', { renews: ['sinceWallMs'] }),
-  row('consumer-group resume ledger', 'consumerGroupResume'),
-  row('topic dead-letters resend paid ledger --all', 'deadLetterResend', {
+  row('topic add paid --queues orders-a=1', 'topicAdd', 'topics.default/paid'),
+  row('topic set paid --owner shop', 'topicChange', 'paid.owner = shop'),
+  row('consumer-group add ledger --topic paid', 'consumerGroupAdd', 'consumerGroups.default/ledger'),
+  row('consumer-group set ledger --max-attempts 1', 'consumerGroupChange', 'maxAttempts = 1'),
+  row('consumer-group pause ledger --reason rollout', 'consumerGroupPause', '= rollout', { renews: ['sinceWallMs'] }),
+  row('consumer-group resume ledger', 'consumerGroupResume', '= rollout'),
+  row('topic dead-letters resend paid ledger --all', 'deadLetterResend', 'master.keys', {
     given: (scene) => send(scene, { id: 'unlucky' }).then(() => leaveDeadLetter(scene)),
   }),
-  row('topic dead-letters drop paid ledger --all', 'deadLetterDrop', { given: leaveDeadLetter }),
-  row('consumer-group rewind ledger --topic paid --to earliest', 'consumerGroupRewind'),
-  row('consumer-group skip ledger --topic paid --to now', 'consumerGroupSkip'),
-  row('message cancel reminder --topic paid', 'messageCancel', {
+  row('topic dead-letters drop paid ledger --all', 'deadLetterDrop', 'master.keys', { given: leaveDeadLetter }),
+  row('consumer-group rewind ledger --topic paid --to earliest', 'consumerGroupRewind', 'master.keys'),
+  row('consumer-group skip ledger --topic paid --to now', 'consumerGroupSkip', 'master.keys'),
+  row('message cancel reminder --topic paid', 'messageCancel', 'master.keys', {
     given: (scene) => send(scene, { id: 'reminder', delayMs: 3_600_000 }),
   }),
-  row('consumer-group undeclared allow', 'consumerGroupPolicySet'),
-  row('consumer-group adopt', 'consumerGroupAdd', {
+  row('consumer-group undeclared allow', 'consumerGroupPolicySet', 'refusesUndeclared = false'),
+  row('consumer-group adopt', 'consumerGroupAdd', 'consumerGroups.default/stray', {
     given: (scene) => consumeUntil(scene, 'stray', 'consumer-group list', /stray/),
   }),
-  row('consumer-group remove stray', 'consumerGroupRemove'),
-  row('topic retention forget paid stray', 'backlogForget'),
-  row('topic stop-writes paid --for 1h', 'writeStopSet', { renews: ['untilWallMs', 'sinceIndex'] }),
-  row('topic resume-writes paid', 'writeStopSet'),
-  row('topic abort paid', 'queueChangeAbort', {
+  row('consumer-group remove stray', 'consumerGroupRemove', 'consumerGroups.default/stray'),
+  row('topic retention forget paid stray', 'backlogForget', '= stray'),
+  row('topic stop-writes paid --for 1h', 'writeStopSet', 'paid.writeStop', { renews: ['untilWallMs', 'sinceIndex'] }),
+  row('topic resume-writes paid', 'writeStopSet', 'paid.writeStop'),
+  row('topic abort paid', 'queueChangeAbort', 'paid.change', {
     // The unread message keeps the move from ending.
     given: (scene) => send(scene, { id: 'unread' }).then(() => scene.must('topic move paid --to orders-b --no-wait')),
   }),
-  row('topic remove paid', 'topicRemove'),
-  row('topic move orders --to orders-b', 'queueChangeBegin'),
-  row('group drain orders-b --to orders-a', 'queueChangeBegin'),
-  row('lane set orders-b standalone', 'laneSet'),
-  row('external-cluster set events kafka --address 127.0.0.1:{port}@idc-a', 'externalClusterSet', {
+  row('topic remove paid', 'topicRemove', 'topics.default/paid'),
+  row('topic move orders --to orders-b', 'queueChangeBegin', 'orders.queues'),
+  row('group drain orders-b --to orders-a', 'queueChangeBegin', 'orders.queues'),
+  row('lane set orders-b standalone', 'laneSet', 'lanes'),
+  row('external-cluster set events kafka --address 127.0.0.1:{port}@idc-a', 'externalClusterSet', 'externalClusters', {
     given: async (scene) => scene.values.set('port', String(await freePort())),
   }),
-  row('external-cluster remove events', 'externalClusterRemove'),
+  row('external-cluster remove events', 'externalClusterRemove', 'externalClusters'),
 ];
 
 const writeApplication = (scene: Scene, name: string, rest: object): void =>
@@ -86,30 +86,30 @@ async function findRequest(scene: Scene): Promise<void> {
 }
 
 const APPLICATION_ROWS: readonly Row[] = [
-  row('apply {folder}/shop.yaml', 'applicationApply', {
+  row('apply {folder}/shop.yaml', 'applicationApply', 'applications.default/shop', {
     given: (scene) => writeApplication(scene, 'shop', { ...withTopic('carts'), service: {} }),
   }),
-  row('service flow-rule shop pay --per-second 50', 'serviceRulesSet'),
-  row('service breaker shop pay --errors 10', 'serviceRulesSet'),
-  row('silence add shop --for 1h --reason rollout', 'silenceAdd', { renews: ['id', 'sinceWallMs', 'untilWallMs'] }),
-  row('silence remove {silence}', 'silenceRemove', {
+  row('service flow-rule shop pay --per-second 50', 'serviceRulesSet', '= pay'),
+  row('service breaker shop pay --errors 10', 'serviceRulesSet', '= pay'),
+  row('silence add shop --for 1h --reason rollout', 'silenceAdd', 'silences.0', { renews: ['id', 'sinceWallMs', 'untilWallMs'] }),
+  row('silence remove {silence}', 'silenceRemove', 'silences.0', {
     async given(scene) {
       const [id = ''] = (await scene.state()).silences.keys();
       scene.values.set('silence', id);
     },
   }),
-  row('secure enforce-grants --off', 'grantPolicySet'),
-  row('application require --approval --force', 'applicationPolicySet'),
-  row('apply {folder}/visa.yaml --request launch', 'applicationApply', {
+  row('secure enforce-grants --off', 'grantPolicySet', 'enforcesGrants = false'),
+  row('application require --approval --force', 'applicationPolicySet', 'requiresApproval = true'),
+  row('apply {folder}/visa.yaml --request launch', 'applicationApply', '= launch', {
     given: (scene) => addTeam(scene.ground, 'visa').then(() => writeApplication(scene, 'visa', withTopic('visas'))),
     token: tokenOf('visa'),
   }),
-  row('application requests decline {request} --reason early', 'requestDecide', { given: findRequest }),
-  row('application requests approve {request} --reason agreed', 'requestDecide', {
+  row('application requests decline {request} --reason early', 'requestDecide', '= early', { given: findRequest }),
+  row('application requests approve {request} --reason agreed', 'requestDecide', 'topics.default/visas', {
     given: (scene) => scene.must('apply {folder}/visa.yaml --request again', tokenOf('visa')).then(() => findRequest(scene)),
   }),
-  row('application allow', 'applicationPolicySet'),
-  row('application remove shop', 'applicationRemove'),
+  row('application allow', 'applicationPolicySet', 'requiresApproval = false'),
+  row('application remove shop', 'applicationRemove', 'applications.default/shop'),
 ];
 
 /** A mock broker joins the set `controlled`, whose controller is the tier. */
@@ -143,15 +143,15 @@ async function registerMockSet(scene: Scene): Promise<void> {
 const REGISTERED = { renews: ['registrations', 'namedSets', 'topicQueues'] };
 
 const ROCKETMQ_ROWS: readonly Row[] = [
-  row('topic add Invoices --queues plain=4 --cluster DefaultCluster', 'rocketmqTopicAdd', {
+  row('topic add Invoices --queues plain=4 --cluster DefaultCluster', 'rocketmqTopicAdd', 'Invoices', {
     ...REGISTERED,
     given: registerMockSet,
   }),
-  row('topic set Invoices --owner shop --cluster DefaultCluster', 'rocketmqTopicChange', REGISTERED),
-  row('topic near Invoices strict', 'topicNearSet', REGISTERED),
-  row('topic remove Invoices --force --cluster DefaultCluster', 'rocketmqTopicRemove', REGISTERED),
-  row('broker-set elect controlled --to 1 --unsafe', 'brokerSetElect', { ...REGISTERED, given: joinController }),
-  row('broker-set set controlled --detection 1m', 'brokerSetChange', REGISTERED),
+  row('topic set Invoices --owner shop --cluster DefaultCluster', 'rocketmqTopicChange', 'Invoices.owner = shop', REGISTERED),
+  row('topic near Invoices strict', 'topicNearSet', '= strict', REGISTERED),
+  row('topic remove Invoices --force --cluster DefaultCluster', 'rocketmqTopicRemove', 'Invoices', REGISTERED),
+  row('broker-set elect controlled --to 1 --unsafe', 'brokerSetElect', 'controlled.master = 1', { ...REGISTERED, given: joinController }),
+  row('broker-set set controlled --detection 1m', 'brokerSetChange', 'detectionMs = 60000', REGISTERED),
 ];
 
 export const TOPIC_ROWS: readonly Row[] = [...STREAM_ROWS, ...APPLICATION_ROWS, ...ROCKETMQ_ROWS];
