@@ -9,20 +9,24 @@ import { runLine } from '../cli/run-against.ts';
 import { eventually } from '../support/eventually.ts';
 import { type Ground, prepareGround, TOPIC } from '../support/ground.ts';
 import { longFile } from '../support/long.ts';
+import { type ManualPager, startManualPager } from '../support/manual-pager.ts';
 import { repositoryRoot } from '../support/repository.ts';
 
 longFile('operations');
 
 let ground: Ground;
+let pager: ManualPager;
 let producer: Producer;
 
 before(async () => {
-  ground = await prepareGround({ layout: [{ group: 'orders-a', sites: ['idc-a', 'idc-b'] }] });
+  pager = await startManualPager('docs/guides/consumer-groups.md');
+  ground = await prepareGround({ layout: [{ group: 'orders-a', sites: ['idc-a', 'idc-b'] }], tier: pager.tier });
   producer = new Producer({ nodes: ground.tier.urls, idc: 'idc-a' });
 });
 after(async () => {
   await producer?.close();
   await ground?.close();
+  pager?.close();
 });
 
 async function pollux(line: string, exit = 0): Promise<string> {
@@ -90,6 +94,8 @@ test("every command of the operator's page works, and adopts a group whose membe
   await eventually('the shared sample no longer has the forgotten group', async () =>
     /nightly .* platform\n\nthe tier refuses/.test(await pollux('consumer-group list')),
   );
+  await pollux('application webhook-test');
+  await pager.judge();
 });
 
 test('pause --wait outlasts the death of the leader, and returns when the last handler has ended', async (t) => {

@@ -14,6 +14,7 @@ import { placeClient } from '../support/client-package.ts';
 import { freeDevPort, startDev } from '../support/dev.ts';
 import { leftOutIf } from '../support/left-out.ts';
 import { long } from '../support/long.ts';
+import { startManualPager } from '../support/manual-pager.ts';
 import { polluxEntry } from '../support/pollux-process.ts';
 import { repositoryRoot } from '../support/repository.ts';
 import { tierDirectory } from '../support/tier.ts';
@@ -62,7 +63,10 @@ test('the guides for developers work as printed', long('governance'), async (t) 
   const run = async (program: string, line: string): Promise<string> =>
     (await promisify(execFile)(program, line.split(' '), { cwd: folder, env, timeout: COMMAND_LIMIT_MS }))
       .stdout;
-  const dev = await startDev(t, [process.execPath, polluxEntry, 'dev', '--port', String(port)], folder);
+  const pager = await startManualPager(['docs/guides/dev.md', 'docs/guides/gateway.md']);
+  t.after(pager.close);
+  const line = [process.execPath, polluxEntry, 'dev', '--port', String(port)];
+  const dev = await startDev(t, line, folder, { ...process.env, ...pager.devEnvironment });
 
   await t.test('the unit tests and the integration test pass', async () => {
     await placeClient(folder);
@@ -91,5 +95,7 @@ test('the guides for developers work as printed', long('governance'), async (t) 
       assert.equal(await run(join(folder, 'python/bin/python'), 'example.py'), 'hello\n404\n');
     },
   );
+  await run(process.execPath, `${polluxEntry} application webhook-test --node http://127.0.0.1:${port}`);
+  await pager.judge();
   await dev.end();
 });

@@ -12,6 +12,7 @@ import { runLine } from '../cli/run-against.ts';
 import { codeBlocksOf, readText } from '../manual/markdown.ts';
 import { eventually } from '../support/eventually.ts';
 import { isWhole } from '../support/ground.ts';
+import { startManualPager } from '../support/manual-pager.ts';
 import { freePort } from '../support/ports.ts';
 import { serverFor } from '../support/redis-group.ts';
 import type { RedisServer } from '../support/redis-server.ts';
@@ -63,7 +64,9 @@ function connect(t: TestContext, port: number): Redis {
 }
 
 async function startGroup(t: TestContext) {
-  const tier = await startTier();
+  const pager = await startManualPager('docs/guides/haproxy.md');
+  t.after(pager.close);
+  const tier = await startTier(pager.tier);
   t.after(() => tier.close());
   await eventually('the tier uses all that its nodes know', async () =>
     JSON.stringify((await tier.call('GET', '/v1/upgrade')).body).includes('"finished":true'),
@@ -84,11 +87,11 @@ async function startGroup(t: TestContext) {
     `group add orders ${replicas.join(' ')} --password-file ${passwordFile} --on-shortage degrade --detection-ms 5000 --no-wait`,
   );
   const group = async () => groupDetailSchema.parse((await tier.call('GET', '/v1/groups/orders')).body);
-  return { tier, servers, pollux, group };
+  return { tier, pager, servers, pollux, group };
 }
 
 test('a client without Sentinel follows a switchover and a failover through HAProxy, and loses no confirmed write', async (t) => {
-  const { tier, servers, pollux, group } = await startGroup(t);
+  const { tier, pager, servers, pollux, group } = await startGroup(t);
   const whole = () => eventually('the group is whole', async () => isWhole(await group()));
   await whole();
   const port = await startHaproxy(t, tier.directory, servers);
@@ -126,4 +129,6 @@ test('a client without Sentinel follows a switchover and a failover through HAPr
     confirmed.filter((id) => !stored.has(id)),
     [],
   );
+  await pollux('application webhook-test');
+  await pager.judge();
 });

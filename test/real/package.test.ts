@@ -15,6 +15,7 @@ import { examples } from '../sdk/examples.ts';
 import { packClient } from '../support/client-package.ts';
 import { freeDevPort, startDev } from '../support/dev.ts';
 import { long } from '../support/long.ts';
+import { startManualPager } from '../support/manual-pager.ts';
 import { repositoryRoot } from '../support/repository.ts';
 import { copyCheckout, pack, run } from '../support/tarball.ts';
 
@@ -104,7 +105,10 @@ async function followStartPage(t: TestContext, { folder }: Installation): Promis
       .replace(EXAMPLE_URL, url)
       .replace(/\/\/ prints received.*/, 'break;'),
   );
-  const dev = await startDev(t, [...asUser, 'pollux', 'dev', 'app.yaml', '--port', String(port)], folder);
+  const pager = await startManualPager('docs/start/applications.md');
+  t.after(pager.close);
+  const line = [...asUser, 'pollux', 'dev', 'app.yaml', '--port', String(port)];
+  const dev = await startDev(t, line, folder, { ...process.env, ...pager.devEnvironment });
   assert.match(await pollux('topic send orders before'), /acknowledged/);
   assert.match(await pollux('topic tail orders --no-follow'), /before\n$/);
   dev.press('1');
@@ -120,6 +124,8 @@ async function followStartPage(t: TestContext, { folder }: Installation): Promis
   assert.match(await atGateway.text(), /acknowledged/);
   const [data] = /\S+(?=, deleted at the end)/.exec(dev.welcome) ?? assert.fail(dev.welcome);
   assert.ok(existsSync(data));
+  await pollux('application webhook-test');
+  await pager.judge();
   await dev.end();
   assert.ok(!existsSync(data), 'Ctrl-C deletes the data');
 }

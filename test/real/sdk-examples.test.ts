@@ -14,7 +14,8 @@ import { Producer } from '../../src/sdk/producer.ts';
 import { examples } from '../sdk/examples.ts';
 import { placeClient } from '../support/client-package.ts';
 import { ANSWER_TIMEOUT_MS, eventually } from '../support/eventually.ts';
-import { type Ground, prepareGround, taken } from '../support/ground.ts';
+import { type Ground, operate, prepareGround, taken } from '../support/ground.ts';
+import { type ManualPager, startManualPager } from '../support/manual-pager.ts';
 import { repositoryRoot } from '../support/repository.ts';
 
 const ORDER = { body: JSON.stringify({ customer: 'c-7', cents: 1200 }) };
@@ -24,17 +25,20 @@ const SLOWNESS = /^pollux: (?:noLeader|notLeader|timedOut|brokerUnreachable): .*
 /** It has both packages: the manual's examples import `pollux-client`, and those of the comments import `pollux`. */
 const project = mkdtempSync(join(tmpdir(), 'pollux-examples-'));
 let ground: Ground;
+let pager: ManualPager;
 let feeder: Producer;
 
 before(async () => {
   await placeClient(project);
   symlinkSync(repositoryRoot, join(project, 'node_modules/pollux'));
-  ground = await prepareGround({ layout: [{ group: 'orders-a', sites: ['idc-a', 'idc-b'] }] });
+  pager = await startManualPager([]);
+  ground = await prepareGround({ layout: [{ group: 'orders-a', sites: ['idc-a', 'idc-b'] }], tier: pager.tier });
   feeder = new Producer({ nodes: ground.tier.urls, idc: 'idc-a' });
 });
 after(async () => {
   await feeder.close();
   await ground.close();
+  pager.close();
   rmSync(project, { recursive: true, force: true });
 });
 
@@ -97,4 +101,8 @@ describe('the examples', () => {
   });
   for (const [nth, { place, code }] of all.entries())
     it(place, async (t) => run(t, await settleIn(code, nth), nth));
+  it('page nobody', async () => {
+    await operate(ground, 'application webhook-test');
+    await pager.judge();
+  });
 });

@@ -1,7 +1,7 @@
 /**
  * Follows the pages of `docs/start` as printed. One bash runs the `sh` blocks of a page in their order. Every command has to
  * succeed, and each block has to print what its `# prints` comments say. A block in another language is saved under the
- * name that the sentence before it gives.
+ * name that the sentence before it gives. The operators' webhook is judged before the reader stops the servers.
  *
  * `ROCKETMQ_HOME` holds RocketMQ's jars from Maven. The pages use fixed ports and leave processes in the background, so
  * each one runs in a network namespace and a PID namespace of its own.
@@ -25,6 +25,7 @@ import { BROKER_HOOK, findJars, VERSIONS } from '../interop/rocketmq/jars.ts';
 import { codeBlocksOf, readText } from '../manual/markdown.ts';
 import { eventually, WAIT_LIMIT_MS } from '../support/eventually.ts';
 import { LEFT_OUT, leftOutIf } from '../support/left-out.ts';
+import { startManualPager } from '../support/manual-pager.ts';
 import { createSites, whyNoSites } from '../support/sites.ts';
 
 const BLOCK_DONE = '--- end of block ---';
@@ -47,6 +48,17 @@ until grep -s 'end everything' dev.log; do sleep 0.2; done; cat dev.log
 
 /** This ends only if the page's last block and Ctrl-C have stopped everything that the page started. */
 const END = `wait; printf '\\003' >&3; while pgrep -f 'pollux[.]js|redis-server'; do sleep 0.2; done\n`;
+
+/** The line with which a page stops the servers that it has started. */
+const STOP_SERVERS = /^(?=kill \$\(jobs -p\)$)/m;
+/** The shell waits for the test's verdict on the pages. */
+const AWAIT_VERDICT = 'pollux application webhook-test; until [ -e pages-judged ]; do sleep 0.2; done\n';
+
+function stepsOf(blocks: readonly string[]): string[] {
+  const steps = [...blocks.flatMap((code) => code.split(STOP_SERVERS)), END];
+  const firstStop = steps.findIndex((code) => STOP_SERVERS.test(code) || code === END);
+  return steps.toSpliced(firstStop, 0, AWAIT_VERDICT);
+}
 
 /** Saves the page's programs into the folder, and returns its shell blocks. */
 function unpack(page: string, folder: string): string[] {
@@ -72,6 +84,14 @@ const logsIn = (folder: string): string =>
     .map((name) => `--- ${name}\n${readFileSync(join(folder, name), 'utf8').slice(-SHOWN_CHARACTERS)}`)
     .join('\n');
 
+function placeJars(folder: string, home: string, jars: readonly string[]): void {
+  mkdirSync(join(home, 'lib'), { recursive: true });
+  for (const [nth, jar] of jars.entries()) symlinkSync(jar, join(home, 'lib', `${nth}-${basename(jar)}`));
+  // The installation of a release brings its own jar.
+  const brokerJar = join(folder, basename(BROKER_HOOK));
+  if (jars.length > 0 && !existsSync(brokerJar)) copyFileSync(BROKER_HOOK, brokerJar);
+}
+
 export async function follow(
   t: TestContext,
   page: string,
@@ -80,20 +100,18 @@ export async function follow(
 ): Promise<void> {
   const sites = await createSites();
   const folder = mkdtempSync(join(tmpdir(), 'pollux-start-'));
+  const pager = await startManualPager(page, sites.callerAddress);
   t.after(async () => {
+    pager.close();
     await sites.close();
     rmSync(folder, { recursive: true, force: true, maxRetries: 10 });
   });
   await install(folder, page);
   const home = join(folder, 'rocketmq');
-  mkdirSync(join(home, 'lib'), { recursive: true });
-  for (const [nth, jar] of jars.entries()) symlinkSync(jar, join(home, 'lib', `${nth}-${basename(jar)}`));
-  // The installation of a release brings its own jar.
-  const brokerJar = join(folder, basename(BROKER_HOOK));
-  if (jars.length > 0 && !existsSync(brokerJar)) copyFileSync(BROKER_HOOK, brokerJar);
+  placeJars(folder, home, jars);
   const blocks = unpack(page, folder);
   assert.ok(blocks.length > 2, `${page} has only ${blocks.length} shell blocks`);
-  const steps = [...blocks, END];
+  const steps = stepsOf(blocks);
   const script = steps.map((code) => `${code}echo '${BLOCK_DONE}'\n`).join('');
   writeFileSync(join(folder, 'page.sh'), `set -e\nexec 2>&1\n${script}`);
 
@@ -105,6 +123,7 @@ export async function follow(
       NO_COLOR: '1',
       ROCKETMQ_HOME: home,
       JAVA_TOOL_OPTIONS,
+      ...pager.devEnvironment,
     },
     stdio: ['ignore', 'pipe', 'inherit'],
   });
@@ -117,6 +136,10 @@ export async function follow(
     hasEnded = true;
   });
   for (const [nth, code] of steps.entries()) {
+    if (code === AWAIT_VERDICT) {
+      await pager.judge();
+      writeFileSync(join(folder, 'pages-judged'), '');
+    }
     const isDone = (): boolean => printed.split(BLOCK_DONE).length > nth + 1;
     // A timeout fails below, with the block's output.
     await eventually('the block ends', () => isDone() || hasEnded, BLOCK_LIMIT_MS).catch(() => undefined);

@@ -7,7 +7,7 @@
 import assert from 'node:assert/strict';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { chmodSync, cpSync, mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { appendFileSync, chmodSync, cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 import { createInterface } from 'node:readline';
@@ -18,6 +18,7 @@ import { requestPartsOf } from '../../src/sdk/node-http.ts';
 import { codeBlocksOf, readText } from '../manual/markdown.ts';
 import { eventually } from '../support/eventually.ts';
 import { longFile } from '../support/long.ts';
+import { type ManualPager, startManualPager } from '../support/manual-pager.ts';
 import { type OwnHost, ownHost } from '../support/own-host.ts';
 import { type RedisServer, startRedis } from '../support/redis-server.ts';
 import { createSites, type Sites } from '../support/sites.ts';
@@ -47,6 +48,7 @@ const sentinels: RedisServer[] = [];
 const applications: Application[] = [];
 const withoutMajority = new Set<string>();
 let sites: Sites;
+let pager: ManualPager;
 let operator: OwnHost;
 let applicationHost: OwnHost;
 let tarball = '';
@@ -69,6 +71,14 @@ function pageBlock(name: string, addresses: readonly string[] = []): string {
     (text, address, nth) => text.replaceAll(PAGE_HOSTS[nth] ?? '', address),
     block?.code ?? assert.fail(name),
   );
+}
+
+/** The page sets the webhook on each host. The test sets it in the hosts' folders, so that new machines get it too. */
+function setWebhook(name: string): void {
+  const folder = join(operator.home, 'pollux-tier', name);
+  const settings = codeBlocksOf(readText('docs/guides/install.md')).find(({ language }) => language === 'yaml');
+  writeFileSync(join(folder, 'operators-webhook'), pager.url, { mode: 0o600 });
+  appendFileSync(join(folder, 'site.yaml'), settings?.code ?? assert.fail('the page sets no webhook'));
 }
 
 /** Runs the page's commands for a host. The test starts the unit's command as the unit's user, in place of systemd. */
@@ -175,6 +185,10 @@ before(async () => {
   await copyCheckout(join(directory, 'checkout'));
   tarball = basename(await pack(join(directory, 'checkout'), directory));
   sites = await createSites();
+  pager = await startManualPager(
+    ['docs/guides/install.md', 'docs/guides/from-sentinel.md', 'docs/guides/members.md'],
+    sites.callerAddress,
+  );
   [operator, applicationHost] = [await newHost('idc-a'), await newHost('idc-a')];
   const machines = [
     await sites.host('idc-a', 'redis-a'),
@@ -206,6 +220,7 @@ after(async () => {
   await Promise.all([...sentinels, ...[...servers.values()].flat()].map((server) => server.stop()));
   await Promise.all(hosts.map((host) => host.close()));
   await sites.close();
+  pager.close();
   rmSync(directory, { recursive: true, force: true });
 });
 
@@ -219,6 +234,7 @@ test('the install page leads from the tarball to a healthy tier', async () => {
       // As the page says for existing Sentinel clients.
     ).replace('pollux init', 'pollux init --plain-clients'),
   );
+  for (const [name] of fresh) setWebhook(name);
   for (const [name, host] of fresh) await install(name, host);
   await isHealthy();
   assert.doesNotMatch(await operator.run(pageBlock('check', addresses())), /PROBLEM|advice +(?!security| )/);
@@ -272,6 +288,8 @@ test('every node gets a new machine at a new address, the leader first', async (
 test('one command gives all groups back to the Sentinels, and nothing acknowledged is lost', async () => {
   await pollux('group release --all --to-sentinels');
   await sentinelsKnowAll();
+  await pollux('application webhook-test');
+  await pager.judge();
   isWatching = false;
   for (const { process } of nodes.values()) process.kill('SIGKILL');
   await applicationsWork();

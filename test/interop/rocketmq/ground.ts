@@ -61,6 +61,8 @@ export type GroundPlan = {
   readonly startsBrokers?: boolean;
   /** Merged over the configuration of each of our nodes, by top-level key. */
   readonly configuration?: Readonly<Record<string, unknown>>;
+  /** Added to the environment of each of our nodes. */
+  readonly environment?: Readonly<Record<string, string>>;
   /** A stock tier is one name server, and one controller if a set or `controller` asks for it. */
   readonly stock?: {
     readonly sites?: readonly Site[];

@@ -27,6 +27,7 @@ export async function startPolluxTier(
       withEntry(await sites.host(site, name), () => plan?.entryOf?.(name) ?? polluxEntry),
     timing: 'default',
     configuration: plan?.configuration ?? FOR_QUICK_CLIENTS,
+    environment: plan?.environment ?? {},
     processOptions: () => plan?.processOptions ?? [],
   });
   return rocketmqTierOf(tier, directory);

@@ -27,6 +27,7 @@ import { BROKER_HOOK } from './jars.ts';
 import type { SetClients } from './lost-idc/clients.ts';
 import { advisedGround, SET_OF_THREE } from './lost-idc/ground.ts';
 import { startClients } from './lost-idc/scene.ts';
+import { withManualPager } from './manual-pager.ts';
 import { pollux, polluxOf } from './near/ground.ts';
 import type { Findings } from './row.ts';
 import { testRows } from './row-tests.ts';
@@ -54,6 +55,8 @@ const formerGround: GroundPlanner = async (directory, sites) => {
     entryOf: (node) => (upgradedNodes.has(node) ? polluxEntry : former.entry),
   };
 };
+
+const pager = withManualPager(['docs/guides/upgrade.md', 'docs/guides/rocketmq-plug-in.md'], formerGround);
 
 type Traffic = { readonly clients: SetClients; readonly load: WriteLoad };
 
@@ -172,6 +175,7 @@ async function upgradeAll(ground: RocketmqGround, traffic: Traffic, findings: Fi
     },
     RESTORED_WITHIN_MS,
   );
+  await pager.judge(ground);
   await step('lost IDC', () => loseIdcOfMaster(ground, traffic.clients));
 }
 
@@ -215,8 +219,8 @@ testRows(
       what: `a tier of ${RELEASE} and then its brokers are upgraded under traffic, and nothing acknowledged is lost`,
       at: 'pollux',
       alone: true,
-      ground: formerGround,
-      run,
+      ground: pager.ground,
+      run: (ground, findings) => run(ground, findings).finally(pager.close),
     },
   ],
   () => leftOutIf(whyNoFormer(RELEASE)),

@@ -11,6 +11,7 @@ import { type TestContext, test } from 'node:test';
 import { parse, stringify } from 'yaml';
 import { eventually, lookEvery } from '../../../support/eventually.ts';
 import { longFile } from '../../../support/long.ts';
+import { type ManualPager, startManualPager } from '../../../support/manual-pager.ts';
 import { createSites, type Sites } from '../../../support/sites.ts';
 import { copyCheckout, run } from '../../../support/tarball.ts';
 import { PATIENT_CONSENSUS } from '../../../support/tier.ts';
@@ -42,6 +43,7 @@ type Scene = {
   /** The reader's working directory, which also stands for `/usr/local`. */
   readonly folder: string;
   readonly reader: Reader;
+  readonly pager: ManualPager;
   readonly cluster: StockCluster;
   readonly applications: Applications;
   /** The JVMs of the clients, by the name servers that they use. */
@@ -88,12 +90,14 @@ async function prepare(t: TestContext): Promise<Scene> {
   t.after(() => standIns.close());
   await createTopicAndAccount(agents.stock);
   const reader = new Reader(await hostAt(sites, '10.1.0.9'), folder, `${folder}/bin:${process.env['PATH']}`);
-  return { sites, folder, reader, cluster, agents, applications: new Applications() };
+  const pager = await startManualPager('docs/guides/from-rocketmq.md', sites.callerAddress);
+  t.after(pager.close);
+  return { sites, folder, reader, pager, cluster, agents, applications: new Applications() };
 }
 
 /** Starts the installed command in place of systemd, which `three-hosts.test.ts` covers. */
 async function startNodes(
-  { sites, folder, reader }: Scene,
+  { sites, folder, reader, pager }: Scene,
   pageSettings: string,
 ): Promise<readonly ChildProcess[]> {
   const nodes: ChildProcess[] = [];
@@ -101,12 +105,12 @@ async function startNodes(
     const file = join(folder, 'pollux-tier', name, 'site.yaml');
     const written = readFileSync(file, 'utf8').replaceAll('/var/lib/pollux', join(folder, `${name}-data`));
     // Here the nodes share their cores with all brokers and clients.
-    const settings = { ...parse(written), ...parse(pageSettings), consensus: PATIENT_CONSENSUS };
+    const settings = { ...parse(written), ...parse(pageSettings), ...pager.tier.configuration, consensus: PATIENT_CONSENSUS };
     writeFileSync(file, stringify(settings));
     const log = openSync(join(folder, `${name}.log`), 'a');
     const host = await hostAt(sites, address);
     nodes.push(
-      host.spawn([join(folder, 'bin/pollux'), 'serve', '--config', file], { stdio: ['ignore', log, log] }),
+      host.spawn([join(folder, 'bin/pollux'), 'serve', '--config', file], { env: { ...process.env, ...pager.tier.environment }, stdio: ['ignore', log, log] }),
     );
   }
   for (const address of Object.values(NODES))
@@ -170,13 +174,15 @@ async function assertProbesPass({ reader }: Scene): Promise<void> {
 }
 
 async function goBack(scene: Scene, nodes: readonly ChildProcess[]): Promise<void> {
-  const { reader, cluster, applications, agents } = scene;
+  const { reader, pager, cluster, applications, agents } = scene;
   await reader.followThrough('brokerIdentity');
   await applications.useMovedSet('with fixed roles again');
   await cluster.nameServer.start();
   await reader.followThrough('await_same_routes');
   await applications.deploy('back', agents.stock);
   await reader.followThrough('deleteUser');
+  await reader.run('pollux application webhook-test');
+  await pager.judge();
   for (const node of nodes) node.kill();
   await eventually('the nodes end', () => nodes.every(({ exitCode }) => exitCode !== null));
   await applications.useMovedSet('without the nodes');

@@ -13,6 +13,7 @@ import { CLIENT_IDC, type RocketmqGround } from '../ground.ts';
 import type { SetClients } from '../lost-idc/clients.ts';
 import { advisedGround, SET_OF_THREE } from '../lost-idc/ground.ts';
 import { startClients } from '../lost-idc/scene.ts';
+import { withManualPager } from '../manual-pager.ts';
 import { polluxOf } from '../near/ground.ts';
 import { replicationOf } from '../replication.ts';
 import type { Findings, Row } from '../row.ts';
@@ -24,6 +25,8 @@ const OLD_CONNECTION = {
   because: "the reader's connection was to a broker's earlier process",
   pattern: /RemotingSendRequestException/,
 };
+
+const pager = withManualPager(['docs/guides/disaster.md'], advisedGround(SET_OF_THREE));
 
 /** The cut-off majority elects twice, so that its epoch is above the next one that the survivor knows of. */
 async function oldTierGoesOn(
@@ -90,6 +93,7 @@ async function followPage(ground: RocketmqGround, clients: SetClients, findings:
   });
   await clients.awaitReads(['idc-b']);
   await page.check();
+  await pager.judge(ground);
 }
 
 async function run(ground: RocketmqGround, findings: Findings): Promise<void> {
@@ -136,6 +140,6 @@ export const DISASTER_ROW: Row = {
   what: 'two sites return after a recovery with a master of their own, and later an older backup is restored',
   at: 'pollux',
   alone: true,
-  ground: advisedGround(SET_OF_THREE),
-  run,
+  ground: pager.ground,
+  run: (ground, findings) => run(ground, findings).finally(pager.close),
 };
