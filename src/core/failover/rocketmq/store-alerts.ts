@@ -115,7 +115,8 @@ function slavesThatCannotJoin(sets: SetContext, set: BrokerSet, now: Instant): s
   if (ids.length === 0) return null;
   return (
     `In broker set ${set.name}, ${brokersText(ids)} did not catch up with master ${set.master} for at least ${JOINS_WITHIN_MS / 1_000} s. Such a broker runs, but is outside the sync state set, and is not elected. ` +
-    `Wait if ${commandLine('broker-set show', [set.name])} shows that it is still copying the log. Otherwise open the master's client port and replication port to it, check that the master's ACL accepts it, and read the lines of its broker.log that begin with 'pollux:'.`
+    `Wait if ${commandLine('broker-set show', [set.name])} shows that it is still copying the log. Otherwise open the master's client port and replication port to it, check that the master's ACL accepts it, and read the lines of its broker.log that begin with 'pollux:'. ` +
+    `A broker that was away for longer than the master keeps its log cannot catch up. ${EMPTY_THE_STORE}`
   );
 }
 

@@ -85,6 +85,11 @@ const BUGS: Readonly<Record<string, SourceBug>> = {
   'a slave joins without a comparison': { check: 'membership', from: ' && fitness == Fitness.FIT', to: '' },
   'a differing slave stays': { check: 'membership', from: 'isClose && !mustLeave', to: 'isClose' },
   'an epoch without messages is truncated': { check: 'epochs', from: 'offset + 1', to: 'offset' },
+  'an expired file loses its epoch before it is deleted': {
+    check: 'epochs',
+    from: 'Math.min(offset, startOnDisk.getAsLong() - 1)',
+    to: 'offset',
+  },
   'queues with equal ends are equal': { check: 'queues', from: 'one == other || ', to: 'true || ' },
   'a queue may lack its first entries': { check: 'queues', from: '!lacksEarlierEntry', to: 'true' },
   'a restart clears a fault': { check: 'fault', from: '!Files.exists(file)', to: 'file != null' },

@@ -13,10 +13,12 @@ import org.apache.rocketmq.store.ha.autoswitch.EpochFileCache;
  * offset at which to truncate by these numbers, so a returning master would keep messages that its successor never had.
  */
 final class CompleteEpochFile extends EpochFileCache {
+  private final LongSupplier startOnDisk;
   private final LongSupplier logEnd;
 
-  CompleteEpochFile(String path, LongSupplier logEnd) {
+  CompleteEpochFile(String path, LongSupplier startOnDisk, LongSupplier logEnd) {
     super(path);
+    this.startOnDisk = startOnDisk;
     this.logEnd = logEnd;
   }
 
@@ -53,5 +55,14 @@ final class CompleteEpochFile extends EpochFileCache {
   @Override
   public synchronized void truncateSuffixByOffset(long offset) {
     super.truncateSuffixByOffset(offset + 1);
+  }
+
+  /**
+   * Keeps the epochs of every file that is still on the disk. An expired file stays there for up to two minutes if a reader
+   * holds it, and a restart makes it the start of the log again. A master cannot send an empty slave a log that begins without an epoch.
+   */
+  @Override
+  public synchronized void truncatePrefixByOffset(long offset) {
+    super.truncatePrefixByOffset(Math.min(offset, startOnDisk.getAsLong() - 1));
   }
 }

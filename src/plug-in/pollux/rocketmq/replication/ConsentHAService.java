@@ -73,7 +73,7 @@ final class ConsentHAService extends AutoSwitchHAService {
   @Override
   public void init(DefaultMessageStore store) throws IOException {
     super.init(store);
-    epochFile = new CompleteEpochFile(store.getMessageStoreConfig().getStorePathEpochFile(), store::getMaxPhyOffset);
+    epochFile = new CompleteEpochFile(store.getMessageStoreConfig().getStorePathEpochFile(), brokerStore.log::startOnDisk, store::getMaxPhyOffset);
     epochFile.initCacheFromFile();
     PrivateFields.setEpochFile(this, epochFile);
     acceptSocketService = new MasterAcceptService();

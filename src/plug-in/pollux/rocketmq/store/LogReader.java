@@ -8,6 +8,7 @@ import org.apache.rocketmq.store.CommitLog;
 import org.apache.rocketmq.store.DefaultMessageStore;
 import org.apache.rocketmq.store.DispatchRequest;
 import org.apache.rocketmq.store.SelectMappedBufferResult;
+import org.apache.rocketmq.store.logfile.MappedFile;
 
 /**
  * Reads a broker's commit log. The log is a sequence of records, and each record begins with its size and a magic number.
@@ -28,6 +29,12 @@ public final class LogReader {
   /** The offset of the oldest file that has not expired. */
   public long start() {
     return Math.max(0, store.getMinPhyOffset());
+  }
+
+  /** The offset of the oldest file on the disk, which may have expired. */
+  public long startOnDisk() {
+    MappedFile oldest = store.getCommitLog().getMappedFileQueue().getFirstMappedFile();
+    return oldest == null ? 0 : oldest.getFileFromOffset();
   }
 
   public long end() {

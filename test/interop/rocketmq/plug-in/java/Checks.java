@@ -39,8 +39,8 @@ public final class Checks {
 
   private static void epochs(Path folder) {
     String path = folder.resolve("successor").toString();
-    EpochFileCache successor = new CompleteEpochFile(path, () -> 100);
-    EpochFileCache former = new CompleteEpochFile(folder.resolve("former").toString(), () -> 100);
+    EpochFileCache successor = new CompleteEpochFile(path, () -> 0, () -> 100);
+    EpochFileCache former = new CompleteEpochFile(folder.resolve("former").toString(), () -> 0, () -> 100);
     for (EpochFileCache file : new EpochFileCache[] {successor, former}) {
       file.appendEntry(new EpochEntry(1, 0));
       file.appendEntry(new EpochEntry(2, 100));
@@ -61,6 +61,14 @@ public final class Checks {
     former.appendEntry(new EpochEntry(4, 90));
     former.appendEntry(new EpochEntry(1, 0));
     expect("1@0 4@90", textOf(former));
+
+    // The log has expired up to 80, but a reader has kept the file that begins at 40 on the disk.
+    EpochFileCache expiring = new CompleteEpochFile(folder.resolve("expiring").toString(), () -> 40, () -> 100);
+    expiring.appendEntry(new EpochEntry(1, 0));
+    expiring.appendEntry(new EpochEntry(2, 30));
+    expiring.appendEntry(new EpochEntry(3, 60));
+    expiring.truncatePrefixByOffset(79);
+    expect("2@30 3@60", textOf(expiring));
   }
 
   private static String textOf(EpochFileCache file) {
