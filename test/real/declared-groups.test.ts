@@ -20,7 +20,10 @@ let producer: Producer;
 
 before(async () => {
   pager = await startManualPager('docs/guides/consumer-groups.md');
-  ground = await prepareGround({ layout: [{ group: 'orders-a', sites: ['idc-a', 'idc-b'] }], tier: pager.tier });
+  ground = await prepareGround({
+    layout: [{ group: 'orders-a', sites: ['idc-a', 'idc-b'] }],
+    tier: pager.tier,
+  });
   producer = new Producer({ nodes: ground.tier.urls, idc: 'idc-a' });
 });
 after(async () => {

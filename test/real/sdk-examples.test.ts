@@ -32,7 +32,10 @@ before(async () => {
   await placeClient(project);
   symlinkSync(repositoryRoot, join(project, 'node_modules/pollux'));
   pager = await startManualPager([]);
-  ground = await prepareGround({ layout: [{ group: 'orders-a', sites: ['idc-a', 'idc-b'] }], tier: pager.tier });
+  ground = await prepareGround({
+    layout: [{ group: 'orders-a', sites: ['idc-a', 'idc-b'] }],
+    tier: pager.tier,
+  });
   feeder = new Producer({ nodes: ground.tier.urls, idc: 'idc-a' });
 });
 after(async () => {

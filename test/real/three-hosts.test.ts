@@ -76,7 +76,9 @@ function pageBlock(name: string, addresses: readonly string[] = []): string {
 /** The page sets the webhook on each host. The test sets it in the hosts' folders, so that new machines get it too. */
 function setWebhook(name: string): void {
   const folder = join(operator.home, 'pollux-tier', name);
-  const settings = codeBlocksOf(readText('docs/guides/install.md')).find(({ language }) => language === 'yaml');
+  const settings = codeBlocksOf(readText('docs/guides/install.md')).find(
+    ({ language }) => language === 'yaml',
+  );
   writeFileSync(join(folder, 'operators-webhook'), pager.url, { mode: 0o600 });
   appendFileSync(join(folder, 'site.yaml'), settings?.code ?? assert.fail('the page sets no webhook'));
 }

@@ -105,12 +105,20 @@ async function startNodes(
     const file = join(folder, 'pollux-tier', name, 'site.yaml');
     const written = readFileSync(file, 'utf8').replaceAll('/var/lib/pollux', join(folder, `${name}-data`));
     // Here the nodes share their cores with all brokers and clients.
-    const settings = { ...parse(written), ...parse(pageSettings), ...pager.tier.configuration, consensus: PATIENT_CONSENSUS };
+    const settings = {
+      ...parse(written),
+      ...parse(pageSettings),
+      ...pager.tier.configuration,
+      consensus: PATIENT_CONSENSUS,
+    };
     writeFileSync(file, stringify(settings));
     const log = openSync(join(folder, `${name}.log`), 'a');
     const host = await hostAt(sites, address);
     nodes.push(
-      host.spawn([join(folder, 'bin/pollux'), 'serve', '--config', file], { env: { ...process.env, ...pager.tier.environment }, stdio: ['ignore', log, log] }),
+      host.spawn([join(folder, 'bin/pollux'), 'serve', '--config', file], {
+        env: { ...process.env, ...pager.tier.environment },
+        stdio: ['ignore', log, log],
+      }),
     );
   }
   for (const address of Object.values(NODES))
