@@ -1,5 +1,5 @@
 /**
- * A master is killed while a slave is far behind a narrow line. A relay in front of the master stands for the line's
+ * A master fails while a slave is far behind a narrow line. A relay in front of the master stands for the line's
  * buffers: it goes on delivering what the master has sent, and passes the end of the connection on only after that.
  */
 import assert from 'node:assert/strict';
@@ -9,7 +9,7 @@ import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { must } from '../../src/core/primitives/assert.ts';
 import { eventually } from '../support/eventually.ts';
-import { prepareGround } from '../support/ground.ts';
+import { operate, prepareGround } from '../support/ground.ts';
 import { longFile } from '../support/long.ts';
 import { freePort } from '../support/ports.ts';
 
@@ -19,8 +19,16 @@ const NARROW = { bytes: 1_000, everyMs: 50 } as const;
 /** The narrow line needs over four minutes for these writes. */
 const WRITES = 5_000;
 const VALUE = 'x'.repeat(1_000);
+/** Longer than the group's detection time and its busy timeout. */
+const PARTITION_MS = 8_000;
 
-type Line = { masterPort: number; narrowSlavePort: number; hasDrained: boolean };
+type Line = {
+  masterPort: number;
+  narrowSlavePort: number;
+  hasDrained: boolean;
+  /** Nothing that the master sends arrives, except at the slave behind the narrow line. */
+  isPartitioned: boolean;
+};
 
 function relay(line: Line, client: Socket): void {
   const master = connect(line.masterPort, '127.0.0.1');
@@ -32,7 +40,10 @@ function relay(line: Line, client: Socket): void {
   });
   let delivered = Promise.resolve();
   const deliver = async (chunk: Buffer): Promise<void> => {
-    if (slavePort !== line.narrowSlavePort) return void client.write(chunk);
+    if (slavePort !== line.narrowSlavePort) {
+      if (!line.isPartitioned) client.write(chunk);
+      return;
+    }
     for (let from = 0; from < chunk.length && !client.destroyed; from += NARROW.bytes) {
       client.write(chunk.subarray(from, from + NARROW.bytes));
       await sleep(NARROW.everyMs);
@@ -52,7 +63,7 @@ function relay(line: Line, client: Socket): void {
 }
 
 async function openLine(t: TestContext) {
-  const line: Line = { masterPort: 0, narrowSlavePort: 0, hasDrained: false };
+  const line: Line = { masterPort: 0, narrowSlavePort: 0, hasDrained: false, isPartitioned: false };
   const port = await freePort();
   const server = createServer({ noDelay: true }, (client) => relay(line, client)).listen(port, '127.0.0.1');
   t.after(() => void server.close());
@@ -60,7 +71,8 @@ async function openLine(t: TestContext) {
   return { line, address: `127.0.0.1:${port}`, refuseConnections: () => server.close() };
 }
 
-test('a killed master is replaced by the slave beside it, while the other slave still receives', async (t) => {
+/** A group whose slave beside the master holds all writes, while the other slave has just begun to receive them. */
+async function groupWithSlowSlave(t: TestContext) {
   const { line, address, refuseConnections } = await openLine(t);
   const ground = await prepareGround({
     layout: [{ group: 'orders', sites: ['idc-a', 'idc-a', 'idc-b'] }],
@@ -80,6 +92,11 @@ test('a killed master is replaced by the slave beside it, while the other slave 
   const writer = master.redis.client({ retryStrategy: null }).on('error', () => undefined);
   await writer.pipeline(Array.from({ length: WRITES }, () => ['rpush', 'orders', VALUE])).exec();
   assert.equal(await writer.wait(1, 0), 1);
+  return { ground, line, refuseConnections, master, near, epoch };
+}
+
+test('a killed master is replaced by the slave beside it, while the other slave still receives', async (t) => {
+  const { ground, line, refuseConnections, master, near, epoch } = await groupWithSlowSlave(t);
   refuseConnections();
   await master.redis.kill();
   const killedMs = performance.now();
@@ -90,4 +107,16 @@ test('a killed master is replaced by the slave beside it, while the other slave 
   const successor = near.redis.client();
   assert.equal((await successor.role())[0], 'master');
   assert.equal(await successor.llen('orders'), WRITES);
+});
+
+test('a silent master stays as long as the slow slave receives from it', async (t) => {
+  const { ground, line, master, near, epoch } = await groupWithSlowSlave(t);
+  line.isPartitioned = true;
+  await near.redis.client().call('CLIENT', 'KILL', 'TYPE', 'master');
+  await sleep(PARTITION_MS);
+  await eventually('an alert says why the failover is held back', async () =>
+    (await operate(ground, 'alerts')).includes('orders-3 received from it since'),
+  );
+  assert.equal((await ground.group('orders')).epoch, epoch);
+  assert.equal((await master.redis.client().role())[0], 'master');
 });

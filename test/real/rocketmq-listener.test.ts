@@ -20,10 +20,10 @@ longFile('operations');
 const NAME = 'broker-a';
 const HEARTBEAT_MS = 200;
 const TOPICS = ['orders', 'payments'];
-
-let tier: Tier;
 /** How often each node gets each impossible request. */
 const IMPOSSIBLE_ROUNDS = 10;
+
+let tier: Tier;
 const clients: RemotingClient[] = [];
 
 async function clientOf(node: TierNode): Promise<RemotingClient> {

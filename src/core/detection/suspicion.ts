@@ -55,12 +55,7 @@ export const isReceiving = (report: ServerReport): boolean =>
   !report.loading &&
   silentLinkForMs(report) === 0;
 
-type FollowerEvidence = {
-  readonly replica: ReplicaId;
-  readonly evidence: ReplicaEvidence | null;
-  /** The slave receives only what another slave already holds (`outrun.ts`), so it is no sign of a live master. */
-  readonly isOutrun?: boolean;
-};
+type FollowerEvidence = { readonly replica: ReplicaId; readonly evidence: ReplicaEvidence | null };
 
 /** The detection time and the probe interval, from which `receiptWindowMs` is computed. */
 type Pace = { readonly detectionMs: number; readonly probeIntervalMs: number };
@@ -88,8 +83,7 @@ export function stillReceiving(
   pace: Pace & Timed,
 ): { readonly replica: ReplicaId; readonly afterMs: number } | null {
   let best: { readonly replica: ReplicaId; readonly afterMs: number } | null = null;
-  for (const { replica, evidence, isOutrun } of followers) {
-    if (isOutrun) continue;
+  for (const { replica, evidence } of followers) {
     const receipt = evidence?.receipt ?? null;
     const follows = evidence?.answered?.report.follows ?? null;
     if (receipt === null || receipt.fromAddress !== masterAddress || receipt.afterMs <= sinceMs) continue;
@@ -103,7 +97,6 @@ export function stillReceiving(
 
 /**
  * The slaves whose link to `masterAddress` is up, and those whose link is down. Only probes sent since `sinceMs` count.
- * The link of an outrun slave does not count as up, because its end may still be on the way.
  */
 export function linksSince(
   followers: readonly FollowerEvidence[],
@@ -112,14 +105,13 @@ export function linksSince(
 ): { readonly up: readonly ReplicaId[]; readonly down: readonly ReplicaId[] } {
   const up: ReplicaId[] = [];
   const down: ReplicaId[] = [];
-  for (const { replica, evidence, isOutrun } of followers) {
+  for (const { replica, evidence } of followers) {
     const answered = evidence?.answered ?? null;
     const follows = answered?.report.follows ?? null;
     if (answered === null || follows === null || follows.address !== masterAddress) continue;
     // Assume that the answer describes the moment when the probe was sent.
     if (answered.atMs - answered.answerMs < sinceMs) continue;
-    if (!follows.linkUp) down.push(replica);
-    else if (!isOutrun) up.push(replica);
+    (follows.linkUp ? up : down).push(replica);
   }
   return { up, down };
 }
@@ -143,7 +135,7 @@ export type ObserverInput = Timed & {
   readonly incarnation: Incarnation;
   /** Address that the slaves were told to follow. */
   readonly masterAddress: string;
-  /** The group's other replicas. */
+  /** The group's other replicas, except those that `outrun.ts` leaves out. */
   readonly followers: readonly FollowerEvidence[];
   readonly detectionMs: number;
   /**
@@ -196,15 +188,21 @@ function judgeAnswer(input: ObserverInput, master: ReplicaEvidence): Suspicion |
   return null;
 }
 
+/** When the established connection died, if a new one was then refused and nothing has answered since; else null. */
+export function closedAtMs(master: ReplicaEvidence): number | null {
+  const diedMs = master.disconnectedAtMs;
+  if (master.link !== 'down' || diedMs === null || (master.heardAtMs ?? -Infinity) > diedMs) return null;
+  return master.refusedAtMs === null || master.refusedAtMs < diedMs ? null : diedMs;
+}
+
 /**
  * Suspects a crashed master without waiting for the detection time. That needs three signs: the established connection
  * died, a new one was then refused, and at least one slave has since reported its link down and none up. Each alone has
  * an innocent cause (a closed idle connection, a full client table or a changed bind address, one slave's network).
  */
 function judgeFast(input: ObserverInput, master: ReplicaEvidence): Suspicion | null {
-  const diedMs = master.disconnectedAtMs;
-  if (master.link !== 'down' || diedMs === null || (master.heardAtMs ?? -Infinity) > diedMs) return null;
-  if (master.refusedAtMs === null || master.refusedAtMs < diedMs) return null;
+  const diedMs = closedAtMs(master);
+  if (diedMs === null) return null;
   const links = linksSince(input.followers, input.masterAddress, diedMs);
   if (links.down.length === 0 || links.up.length > 0) return null;
   return {
@@ -248,8 +246,8 @@ export function isGone(input: Evidenced): boolean {
   if (!(flow === null ? input.othersSawFlow === true : isFlowing(flow))) return false;
   const lostMs = lostByMs(input);
   if (stillReceiving(followers, masterAddress, lostMs, lostMs, input) !== null) return false;
-  const stallsMs = followers.flatMap(({ evidence, isOutrun }) => {
-    if (isOutrun || evidence?.answered?.report.follows?.address !== masterAddress) return [];
+  const stallsMs = followers.flatMap(({ evidence }) => {
+    if (evidence?.answered?.report.follows?.address !== masterAddress) return [];
     const { atMs, answerMs } = evidence.answered;
     return atMs > lostMs ? [atMs - answerMs - (evidence.offsetSinceMs ?? atMs)] : [];
   });

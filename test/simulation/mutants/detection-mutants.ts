@@ -76,4 +76,4 @@ export const DETECTION_MUTANTS: readonly Mutant[] = [
     find: "news === 'unacknowledged'",
     replace: 'false',
   },
-].map((mutant) => ({ ...mutant, profile: 'detection' as const }));
+].map((mutant) => ({ ...mutant, profile: mutant.profile ?? 'detection' }));

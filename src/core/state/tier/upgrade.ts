@@ -16,7 +16,7 @@ import { CONSUMERS_LEVEL, FEATURE_LEVEL, featureLevelSchema, type Replicated } f
 const raiseLevelSchema = z.strictObject({
   type: z.literal('tier.raiseLevel'),
   level: featureLevelSchema,
-  /** Set by the node that bootstraps a new tier: consumer groups must be declared before they read. */
+  /** Set by the leader of a new tier: consumer groups must be declared before they read. */
   refusesUndeclared: z.literal(true).optional(),
   /** Set by that node if its configuration has `access.enforceGrants`. */
   enforcesGrants: z.literal(true).optional(),

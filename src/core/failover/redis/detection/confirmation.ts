@@ -12,7 +12,7 @@ import {
   type ReplicaRef,
 } from '../../../detection/evidence.ts';
 import { PEER_SILENT_MS } from '../../../detection/observer-reports.ts';
-import { isOutrun } from '../../../detection/outrun.ts';
+import { withoutOutrun } from '../../../detection/outrun.ts';
 import { reportProbe } from '../../../detection/probe-result.ts';
 import { isGone, lostByMs, type ObserverInput, silentLinkForMs } from '../../../detection/suspicion.ts';
 import type { Context } from '../../../leader/context.ts';
@@ -199,7 +199,14 @@ export function observerOf(
   const master = findReplica(group, ref.replica);
   const reigns = group.kind === 'redis' && group.phase.kind === 'active' && group.master === ref.replica;
   const evidence = context.evidenceStore.of(ref);
-  const followers = followersOf(context, group, ref);
+  const others = group.replicas
+    .filter((replica) => replica.id !== ref.replica)
+    .map(({ id }) => ({
+      replica: id,
+      evidence: context.evidenceStore.of({ group: group.key, replica: id }),
+    }));
+  // An adapter of another broker may report a wrong offset, which must not silence the other slaves.
+  const followers = group.kind === 'redis' ? withoutOutrun(evidence, others) : others;
   const intervalsMs = followers.map((follower) => awaitedIntervalMs(follower.evidence));
   return {
     master: evidence,
@@ -215,17 +222,6 @@ export function observerOf(
     stalledUntilMs: context.stalledUntilMs,
     elapsed: context.lateness.elapsed,
   };
-}
-
-/** This node's evidence of the group's other servers. */
-function followersOf({ evidenceStore }: Context, group: BrokerGroup, ref: ReplicaRef): ObserverInput['followers'] {
-  const others = group.replicas.filter(({ id }) => id !== ref.replica);
-  const all = others.map(({ id }) => evidenceStore.of({ group: group.key, replica: id }));
-  return others.map(({ id }, position) => {
-    const evidence = all[position] ?? null;
-    // An adapter of another broker may report a wrong offset, which must not silence the other slaves.
-    return { replica: id, evidence, isOutrun: group.kind === 'redis' && isOutrun(evidence, all) };
-  });
 }
 
 /**
