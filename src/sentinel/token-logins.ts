@@ -56,7 +56,8 @@ export function runWithCurrentTokens(
     isRevoked(listener, user) ? sendAway(call, REVOKED) : command.run(permitted);
   if (user.operator === null) return run();
   // The command runs without the role, so that it cannot use one that the leader has not confirmed.
-  if (!usesOperatorRole(command, permission, call)) return run({ ...call, user: { ...user, operator: null } });
+  if (!usesOperatorRole(command, permission, call))
+    return run({ ...call, user: { ...user, operator: null } });
   if (!tokenBarrier.isNeeded()) return run();
   if (!nodeApi.isCurrent()) return sendAway(call, NOT_CURRENT);
   return tokenBarrier.pass().then((passed) => (passed.ok ? run() : sendAway(call, NOT_CURRENT)));

@@ -8,7 +8,7 @@ import { nodeName } from '../../src/core/primitives/identifiers.ts';
 import { accepted, refused } from '../../src/core/primitives/refusal.ts';
 import { FEATURE_LEVEL } from '../../src/core/state/state-parts.ts';
 import { foundingLevelOf, newTierId } from '../../src/main/tier-id.ts';
-import { FirstRaise, MARK_LOOK_INTERVAL_MS, TierMark, tieToTier } from '../../src/main/tier-ties.ts';
+import { FirstRaise, TierMark, tieToTier } from '../../src/main/tier-ties.ts';
 import { FakeNode, fakeNode, TOKEN } from '../http/fake-node.ts';
 import { recordingLogger } from '../platform/recording-logger.ts';
 import { eventually } from '../support/eventually.ts';

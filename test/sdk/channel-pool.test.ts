@@ -215,22 +215,26 @@ test(
   },
 );
 
-test('a batch in flight counts against `maxmemory`, also after a reading on another connection', BOUNDED, async (t) => {
-  const { producer, master, state, count, send, occupy, finish } = await stageWith(t, FAR_MS);
-  // The master has room for one large write at a time, with its copies.
-  await master.client().config('SET', 'maxmemory', '8mb');
-  state.nowMs += SDK_LIMITS.memory.readingMs;
-  await producer.send('orders', { body: 'finds the limit' });
-  await occupy(1);
-  send({ body: 'opener' });
-  await eventually('a connection is free', () => count('connected') === 2);
-  const groupOfLargeWrite = async (): Promise<string> => {
-    const outcome = await producer.send('orders', { body: 'y'.repeat(HELD.length) });
-    return outcome.kind === 'acknowledged' ? outcome.group : outcome.kind;
-  };
-  assert.equal(await groupOfLargeWrite(), 'b');
-  assert.equal(kindsOf(await finish()), 'acknowledged');
-});
+test(
+  'a batch in flight counts against `maxmemory`, also after a reading on another connection',
+  BOUNDED,
+  async (t) => {
+    const { producer, master, state, count, send, occupy, finish } = await stageWith(t, FAR_MS);
+    // The master has room for one large write at a time, with its copies.
+    await master.client().config('SET', 'maxmemory', '8mb');
+    state.nowMs += SDK_LIMITS.memory.readingMs;
+    await producer.send('orders', { body: 'finds the limit' });
+    await occupy(1);
+    send({ body: 'opener' });
+    await eventually('a connection is free', () => count('connected') === 2);
+    const groupOfLargeWrite = async (): Promise<string> => {
+      const outcome = await producer.send('orders', { body: 'y'.repeat(HELD.length) });
+      return outcome.kind === 'acknowledged' ? outcome.group : outcome.kind;
+    };
+    assert.equal(await groupOfLargeWrite(), 'b');
+    assert.equal(kindsOf(await finish()), 'acknowledged');
+  },
+);
 
 test('no connection acknowledges its batch before the slave holds it', BOUNDED, async (t) => {
   const slave = await startRedis();

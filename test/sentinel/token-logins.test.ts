@@ -30,7 +30,13 @@ const LOOK_UPS = [
   'UNSUBSCRIBE',
 ];
 
-const FOR_OPERATORS = [`SENTINEL FAILOVER ${NAME}`, 'CLIENT PAUSE 1', 'CLIENT LIST', 'CLIENT KILL ID 1', 'ACL LIST'];
+const FOR_OPERATORS = [
+  `SENTINEL FAILOVER ${NAME}`,
+  'CLIENT PAUSE 1',
+  'CLIENT LIST',
+  'CLIENT KILL ID 1',
+  'ACL LIST',
+];
 
 for (const [situation, enter] of Object.entries(SITUATIONS)) {
   /** No subscriber is disconnected while the test runs. */

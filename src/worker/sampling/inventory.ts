@@ -32,7 +32,10 @@ type Ports = Pick<FeaturePorts, 'node' | 'results' | 'withBrokers'>;
 
 type ExternalInventory = Inventory & { readonly key: GroupKey };
 
-async function externalInventories({ node, withBrokers }: Ports, cluster: string): Promise<ExternalInventory[]> {
+async function externalInventories(
+  { node, withBrokers }: Ports,
+  cluster: string,
+): Promise<ExternalInventory[]> {
   const externals = (await node.externalTasks(null))
     .map(({ external }) => external)
     .filter(({ key }) => keyParts(key).cluster === cluster);
@@ -89,7 +92,8 @@ export async function takeInventory(ports: Ports, cluster: string): Promise<Inve
     for (const { topic, producerGroup, host } of 'producers' in value ? writersIn(value) : [])
       pushTo(writers, topic, producerGroup ?? host);
   const unreadClusters = new Map<GroupKey, string>();
-  for (const { key, problems } of externals) if (problems[0] !== undefined) unreadClusters.set(key, problems[0]);
+  for (const { key, problems } of externals)
+    if (problems[0] !== undefined) unreadClusters.set(key, problems[0]);
   return {
     ...(writers.size > 0 && { writers }),
     ...(unreadClusters.size > 0 && { unreadClusters }),

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import type { Inventory } from '../../../src/core/topics/inventory.ts';
 import { accepted, type Result, refused } from '../../../src/core/primitives/refusal.ts';
+import type { Inventory } from '../../../src/core/topics/inventory.ts';
 import { takeInventory } from '../../../src/worker/sampling/inventory.ts';
 
 const EMPTY: Inventory = { consumerGroups: [], undeclaredTopics: [], problems: [] };

@@ -9,7 +9,7 @@ import { BrokerTier } from './broker-tier.ts';
 import { DISK_FAULTS } from './disk-faults.ts';
 import { appendEpoch } from './epoch-file.ts';
 import { type FakeBroker, OBSTACLES } from './fake-brokers.ts';
-import { type Fault, live } from './set-life.ts';
+import { type Fault, live, silenceSlave } from './set-life.ts';
 import {
   BEFORE_5_4,
   blockOnShortage,
@@ -108,7 +108,8 @@ test('nothing is lost with older and emptied disks, or with damaged logs', (t) =
 
 test('releases before 5.4 lose nothing either, also where only the nodes drop silent slaves', (t) => {
   const begin = (seed: number) => worldOf({ ...BEFORE_5_4, noticesSilence: seed % 5 === 0 }, seed);
-  const { lives, dropsByNodes } = runLives(t, { count: cases(600, 18), begin });
+  const moreFaults = Array.from({ length: 6 }, () => silenceSlave);
+  const { lives, dropsByNodes } = runLives(t, { count: cases(600, 18), begin, moreFaults });
   assert.ok(dropsByNodes >= lives / 2, `${dropsByNodes} drops in ${lives} lives`);
 });
 

@@ -11,6 +11,7 @@ import { type BrokerTier, IDC_A, IDC_B, NODES } from './broker-tier.ts';
 const FAULTS_MS = 40_000;
 /** Many cuts outlast the short timeout, and none outlasts the long one. */
 const KERNEL_TIMEOUTS_MS = [3_000, 6_000, 900_000];
+const SLAVE_DROPPED_MS = 6_000;
 
 type Picker = <Value>(from: readonly Value[]) => Value;
 export type Fault = (world: BrokerTier, pick: Picker) => unknown;
@@ -60,6 +61,13 @@ export function repair(world: BrokerTier): void {
 function freeze(world: BrokerTier, id: number): void {
   if (world.broker(id).state === 'up') world.broker(id).state = 'silent';
 }
+
+/** A slave hangs while producers write, and no other fault comes before the nodes have had time to drop it. */
+export const silenceSlave: Fault = (world, pick) => {
+  world.isIdle = false;
+  freeze(world, pick(world.brokers.filter(({ id }) => id !== world.set.master)).id);
+  world.run(SLAVE_DROPPED_MS);
+};
 
 const FAULTS: readonly Fault[] = [
   (world, pick) => world.kill(pick(world.brokers).id),
