@@ -138,10 +138,11 @@ export function openListeners(configuration: Configuration, ports: ListenersPort
               ...stateGaps(nodeApi.state()),
             ],
       console: consoleSettingsOf(configuration, nodes, ports.logger),
-      machine: () => machineFacts(dataDirectory, {
-        writesBackups: configuration.backups !== undefined,
-        hasOperatorsWebhook: configuration.governance.webhooks.operators !== undefined,
-      }),
+      machine: () =>
+        machineFacts(dataDirectory, {
+          writesBackups: configuration.backups !== undefined,
+          hasOperatorsWebhook: configuration.governance.webhooks.operators !== undefined,
+        }),
     },
     redis,
   );

@@ -232,7 +232,10 @@ test('the last survivor recovers, and follows a failover that it had missed', as
   const plan = await succeeds('member', 'recover', '--config', survivor.file);
   assert.match(plan, /without a, b\. Nothing was changed.*WHAT MAY BE MISSING.*log index \d+/s);
   await succeeds('member', 'recover', '--config', survivor.file, '--unsafe');
-  assert.match(await refusal('member', 'recover', '--config', survivor.file, '--unsafe'), /recovered tier already/);
+  assert.match(
+    await refusal('member', 'recover', '--config', survivor.file, '--unsafe'),
+    /recovered tier already/,
+  );
   machines.set('w', { ...survivor, process: serve(survivor.file) });
   const recovered = await eventually('the group is managed again', async () => {
     const group = await groupAt('w');

@@ -75,7 +75,9 @@ test('every command and endpoint that changes something has a row, or a reason t
   const called: readonly string[] = [...ROWS, ...NEW_EACH_TIME].flatMap(({ calls }) => calls ?? []);
   assert.deepEqual(
     {
-      commandsWithoutRow: commands.filter((one) => !READING_VERBS.test(one) && !listed.includes(one) && !hasRow(one)),
+      commandsWithoutRow: commands.filter(
+        (one) => !READING_VERBS.test(one) && !listed.includes(one) && !hasRow(one),
+      ),
       endpointsWithoutRow: Object.entries(ENDPOINTS).flatMap(([name, { changes }]) =>
         changes && !called.includes(name) ? name : [],
       ),

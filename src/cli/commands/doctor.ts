@@ -180,7 +180,9 @@ function webhookFindings(nodes: readonly NodeChecks[]): Finding[] {
   const untold = namesWith(undefined);
   const remedy = "Set 'governance.webhooks.operators' in the configuration: see docs/guides/install.md.";
   return [
-    ...(without === '' ? [] : [advice(`No operators' webhook is set on ${without}, so no page comes from there. ${remedy}`)]),
+    ...(without === ''
+      ? []
+      : [advice(`No operators' webhook is set on ${without}, so no page comes from there. ${remedy}`)]),
     ...(untold === '' ? [] : [advice(`Not checked on ${untold}, because of an older release.`)]),
   ];
 }
@@ -297,7 +299,11 @@ function checksOf(
     ),
     check('security', 'all ports enforce TLS, and all callers have to log in', gapFindings(nodes)),
     check('backups', 'scheduled, and none has failed', noBackups),
-    check('paging', "the operators' webhook is set; 'pollux application webhook-test' calls it", webhookFindings(nodes)),
+    check(
+      'paging',
+      "the operators' webhook is set; 'pollux application webhook-test' calls it",
+      webhookFindings(nodes),
+    ),
     check('alerts', 'no others'),
   ];
 }

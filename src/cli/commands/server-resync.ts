@@ -44,7 +44,8 @@ export const serverResync: Complete = (command, register) =>
     async (invocation, { positionals: [group, replica], options }) => {
       const { client, cluster, confirm, progress } = invocation;
       let consent: Consent = options.unsafe ? 'given' : 'notNeeded';
-      if (!options.unsafe && confirm !== null) consent = await askForConsent(invocation, confirm, group, replica);
+      if (!options.unsafe && confirm !== null)
+        consent = await askForConsent(invocation, confirm, group, replica);
       if (consent === 'denied') return NOT_CONFIRMED;
       const answer = await progress.during(
         `starting the resync of ${replica}`,

@@ -11,7 +11,9 @@ import { yesNo } from '../words.ts';
 const tailShow: Subcommand = (register) =>
   register(
     new Command('show')
-      .description('show the writes of old masters that never reached the new master, and say if some could not be saved')
+      .description(
+        'show the writes of old masters that never reached the new master, and say if some could not be saved',
+      )
       .argument('<group>')
       .option(
         '--epoch <epoch>',
@@ -41,14 +43,18 @@ function tailText(paint: Paint, asked: Asked, answer: TailAnswer): string {
 
 function findingLines(paint: Paint, { group }: Asked, { findings, shown, stale }: TailAnswer): string[] {
   if (findings === undefined) {
-    const older = "This node's release does not say whether it failed to save some: see 'pollux history list'.";
+    const older =
+      "This node's release does not say whether it failed to save some: see 'pollux history list'.";
     return shown === null ? [`No unreplicated writes of ${group} are saved. ${older}`] : [];
   }
   const lines = findings.map(({ state, detail }) =>
     state === 'none' || state === 'saved' ? detail : paint.warning(detail),
   );
   if (stale === true)
-    return [...lines, paint.warning('This node cannot confirm that it is current, and may have missed a failover.')];
+    return [
+      ...lines,
+      paint.warning('This node cannot confirm that it is current, and may have missed a failover.'),
+    ];
   return lines.length === 0 && shown === null
     ? [`There are none: no former master in the history of ${group} had writes that its successor lacks.`]
     : lines;

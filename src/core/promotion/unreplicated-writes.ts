@@ -9,7 +9,12 @@ import type { Epoch, ReplicaId } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { sum } from '../primitives/lists.ts';
 import { sizeText } from '../primitives/size-text.ts';
-import { OLD_MASTER_FENCED, TAIL_KEPT, type TailFailure, tailFailureIn } from '../primitives/stored-details.ts';
+import {
+  OLD_MASTER_FENCED,
+  TAIL_KEPT,
+  type TailFailure,
+  tailFailureIn,
+} from '../primitives/stored-details.ts';
 import { retainedOf } from '../state/groups/restarts.ts';
 import { findReplica, isAwaySinceRestore, isNamedByRules } from '../state/queries.ts';
 import type { BrokerGroup, HistoryRecord, KeptTail, MetadataState } from '../state/state.ts';
@@ -72,7 +77,9 @@ function isFileGone({ members, history }: MetadataState, move: HistoryRecord, ta
   const sinceThen = history.flatMap((record) =>
     record.tail?.node === tail.node && savedWallMs(record) >= savedWallMs(move) ? record.tail.bytes : [],
   );
-  return !members.has(tail.node) || sinceThen.length > LIMITS.tailsKept || sum(sinceThen) > LIMITS.tailBytesKept;
+  return (
+    !members.has(tail.node) || sinceThen.length > LIMITS.tailsKept || sum(sinceThen) > LIMITS.tailBytesKept
+  );
 }
 
 /** Why the attempt to save the unreplicated writes of this move has left no complete copy. */
@@ -140,7 +147,8 @@ export function judgeRetained(
     const detail = `${mayHold}. pollux cannot list or save them, because the two replication offsets cannot be compared, as after a restart.`;
     return { ...finding, state: 'unknown', detail };
   }
-  const why = report === null ? 'does not answer' : report.loading ? 'is loading its data' : 'is not fenced yet';
+  const why =
+    report === null ? 'does not answer' : report.loading ? 'is loading its data' : 'is not fenced yet';
   return {
     ...finding,
     state: 'notExamined',
@@ -160,7 +168,9 @@ function leadOfOldMaster({ from, candidates, loss, reason }: HistoryRecord): big
   if (loss.measuredBytes !== null) return loss.measuredBytes;
   const own = candidates.find(({ replica }) => replica === from)?.offset ?? null;
   const chosen = candidates.find((candidate) => candidate.chosen)?.offset ?? null;
-  return own === null || chosen === null || own < chosen || reason === 'masterRestarted' ? null : own - chosen;
+  return own === null || chosen === null || own < chosen || reason === 'masterRestarted'
+    ? null
+    : own - chosen;
 }
 
 /** What became of the unreplicated writes of the master that a move has replaced. Null if it had none, or they are saved. */
@@ -191,7 +201,9 @@ function judgeMove(state: MetadataState, group: BrokerGroup, move: HistoryRecord
     return { ...finding, state: 'notExamined', detail };
   }
   const why =
-    move.reason === 'observed' ? 'because another tool made that failover' : 'as when the server has restarted';
+    move.reason === 'observed'
+      ? 'because another tool made that failover'
+      : 'as when the server has restarted';
   return { ...finding, state: 'unknown', detail: `${mayHaveHad}. pollux has no record of them, ${why}.` };
 }
 

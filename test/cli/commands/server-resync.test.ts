@@ -68,7 +68,8 @@ async function recovered(seen: ServerReport | null) {
     pollux,
     shown: async () => (await pollux('group tail show orders')).stdout,
     isRetained: () => retainedOf(group()).includes(OLD_MASTER),
-    save: (tail: KeptTail) => must(node.apply({ type: 'history.keepTail', ...OF_RECOVERY, tail, detail: '' })),
+    save: (tail: KeptTail) =>
+      must(node.apply({ type: 'history.keepTail', ...OF_RECOVERY, tail, detail: '' })),
     failToSave() {
       const step = tailFailureStep({ replica: OLD_MASTER, why: 'backlogTooShort' }, 1_000n);
       must(node.apply({ type: 'history.addStep', ...OF_RECOVERY, ...step, measuredLossBytes: null }));
@@ -149,7 +150,10 @@ test("neither a later failover nor a resync forgets where the old master's own w
   assert.match(await tier.shown(), /orders-1 holds 2 KiB /);
   for (const server of ['orders-1', 'orders-2']) await tier.pollux(`server resync orders ${server} --unsafe`);
   assert.deepEqual(retainedOf(tier.group()), []);
-  assert.deepEqual(forkAtRestore(tier.group(), OLD_MASTER, fencedAt(3_048n)), { epoch: epoch(1), cut: 1_000n });
+  assert.deepEqual(forkAtRestore(tier.group(), OLD_MASTER, fencedAt(3_048n)), {
+    epoch: epoch(1),
+    cut: 1_000n,
+  });
 });
 
 test('offsets prove nothing once a failover has chosen a master with other data', async () => {

@@ -59,7 +59,12 @@ describe('tails', () => {
 
   it('says which node keeps a tail, shows it where it is, and refuses an epoch that cut off none', async () => {
     const { ask, refusal, node } = await openListener();
-    assert.deepEqual(await ask(ENDPOINTS.tailGet, PATH), { tails: [], shown: null, findings: [], stale: false });
+    assert.deepEqual(await ask(ENDPOINTS.tailGet, PATH), {
+      tails: [],
+      shown: null,
+      findings: [],
+      stale: false,
+    });
     const [record] = node.store.history;
     assert.ok(record);
     const tail = tailOf('tails/default-orders-a-1-orders-a-1.resp');

@@ -16,7 +16,9 @@ async function startSentinel(scene: Scene): Promise<void> {
   await startPair(scene, 'legacy');
   const config = [`sentinel monitor legacy 127.0.0.1 ${scene.server('legacy-1').port} 1`];
   const client = (await scene.startServer('sentinel', { sentinel: true, config })).client();
-  await eventually('the Sentinel knows the slave', async () => /slaves=1/.test(await client.info('sentinel')));
+  await eventually('the Sentinel knows the slave', async () =>
+    /slaves=1/.test(await client.info('sentinel')),
+  );
 }
 
 const hasAlert = (scene: Scene, group: string, name: string) =>
@@ -36,7 +38,10 @@ async function replaceSlaveByUnknownServer(scene: Scene): Promise<void> {
 
 async function failOverAutomatically(scene: Scene): Promise<void> {
   await scene.server('stock-1').kill();
-  await eventually('stock fails over', async () => (await scene.ground.group('stock')).master?.id === 'stock-2');
+  await eventually(
+    'stock fails over',
+    async () => (await scene.ground.group('stock')).master?.id === 'stock-2',
+  );
 }
 
 /** The master dies alone, and the only server left has restarted. */
@@ -56,11 +61,20 @@ const STOCK = '--server {stock-1}@idc-a --server {stock-2}@idc-b --policy any-on
 const PASSWORD = 'a-password-that-is-long-enough-0123456789';
 
 const GROUP_ROWS: readonly Row[] = [
-  row('group adopt --sentinel {sentinel} --site {legacy-1}=idc-a --site {legacy-2}=idc-b', 'groupAdopt', 'groups.default/legacy.master', {
-    given: startSentinel,
-    until: (scene) => scene.isWhole('legacy'),
-  }),
-  row('group release legacy --to-sentinels', ['groupRemove', 'releaseToSentinels'], 'groups.default/legacy.master'),
+  row(
+    'group adopt --sentinel {sentinel} --site {legacy-1}=idc-a --site {legacy-2}=idc-b',
+    'groupAdopt',
+    'groups.default/legacy.master',
+    {
+      given: startSentinel,
+      until: (scene) => scene.isWhole('legacy'),
+    },
+  ),
+  row(
+    'group release legacy --to-sentinels',
+    ['groupRemove', 'releaseToSentinels'],
+    'groups.default/legacy.master',
+  ),
   row('group apply {folder}/groups.yaml', 'groupAdd', 'groups.default/cache.master', {
     async given(scene) {
       await startPair(scene, 'cache');
@@ -76,7 +90,9 @@ const GROUP_ROWS: readonly Row[] = [
   row('group password change cache --from {folder}/password', 'passwordChange', 'change.password.hash', {
     async given(scene) {
       scene.write('password', PASSWORD);
-      await eventually('the users are known', async () => /default/.test(await scene.must('group password list cache')));
+      await eventually('the users are known', async () =>
+        /default/.test(await scene.must('group password list cache')),
+      );
     },
     renews: ['overlap', 'revision', 'passwordsRevision', 'text'],
   }),
@@ -87,17 +103,26 @@ const GROUP_ROWS: readonly Row[] = [
   row('group release cache', 'groupRemove', 'groups.default/cache.master'),
   row(`group add stock ${STOCK} --watch-only`, 'groupAdd', 'groups.default/stock.watchOnly', {
     given: (scene) => startPair(scene, 'stock'),
-    until: (scene) => eventually('stock has a master', async () => (await scene.ground.group('stock')).master),
+    until: (scene) =>
+      eventually('stock has a master', async () => (await scene.ground.group('stock')).master),
   }),
-  row('group take stock', 'groupTake', 'stock.watchOnly = false', { until: (scene) => scene.isWhole('stock') }),
+  row('group take stock', 'groupTake', 'stock.watchOnly = false', {
+    until: (scene) => scene.isWhole('stock'),
+  }),
   row('server take stock stock-2 --unsafe', 'replicaTake', 'stock.replicas.1.stranger', {
     given: replaceSlaveByUnknownServer,
     until: (scene) => scene.isWhole('stock'),
   }),
-  row('group acknowledge stock', 'groupAcknowledge', 'stock.cooldown = null', { given: failOverAutomatically }),
-  row('group failover stock --unsafe --to stock-1 --reason gone', 'failover', 'stock.master = stock-1', { given: loseLastCopy }),
+  row('group acknowledge stock', 'groupAcknowledge', 'stock.cooldown = null', {
+    given: failOverAutomatically,
+  }),
+  row('group failover stock --unsafe --to stock-1 --reason gone', 'failover', 'stock.master = stock-1', {
+    given: loseLastCopy,
+  }),
   row('server resync stock stock-2', 'replicaRelease', 'stock.retained'),
-  row('group release stock', ['groupRemove', 'releaseRetry'], 'groups.default/stock.master', { renews: ['requestedWallMs'] }),
+  row('group release stock', ['groupRemove', 'releaseRetry'], 'groups.default/stock.master', {
+    renews: ['requestedWallMs'],
+  }),
   row('group release stock --forget', 'releaseForget', 'releases.default/stock'),
 ];
 
@@ -106,7 +131,9 @@ const isWhole = { until: (scene: Scene) => scene.isWhole('orders-a') };
 const SERVER_ROWS: readonly Row[] = [
   row('group switchover orders-a --to orders-a-2', 'switchover', 'orders-a.master = orders-a-2', isWhole),
   row('group failover orders-a --to orders-a-1', 'failover', 'orders-a.master = orders-a-1', isWhole),
-  row('server add orders-a added={added}@idc-b', 'replicaAdd', '.id = added', { given: (scene) => scene.startServer('added') }),
+  row('server add orders-a added={added}@idc-b', 'replicaAdd', '.id = added', {
+    given: (scene) => scene.startServer('added'),
+  }),
   row('server drain orders-a added', 'replicaOrder', 'orders-a.replicas.3'),
   row('server resume orders-a added', 'replicaOrder', 'orders-a.replicas.3'),
   row('server replace orders-a added newer={newer}@idc-b', 'replicaAdd', '.id = newer', {
@@ -120,7 +147,10 @@ const DRILL_RECORDS = ['drills', 'drillMoves', 'reports', 'reportRows'];
 
 /** Waits until the rotation has emptied its first IDC, where it then holds. */
 const holds = (scene: Scene) =>
-  eventually('the rotation holds', async () => (await scene.state()).reports.at(-1)?.steps[1]?.state === 'running');
+  eventually(
+    'the rotation holds',
+    async () => (await scene.state()).reports.at(-1)?.steps[1]?.state === 'running',
+  );
 
 const DRILL_ROWS: readonly Row[] = [
   row('drill rotation idc-a --hold 1h --no-wait', 'rotationBegin', 'idcStates.idc-a', { until: holds }),
@@ -138,9 +168,14 @@ const DRILL_ROWS: readonly Row[] = [
   row('idc capacity idc-a 40MB/s', 'keyValueSet', 'keyValues'),
   row('idc capacity idc-a --remove', 'keyValueRemove', 'keyValues'),
   // Its only weekday is quiet, so that no window opens during the test.
-  row('drill schedule set never --window 02:00-03:00 --days sun --quiet sun', 'scheduleSet', 'schedules.never', {
-    renews: ['setWallMs'],
-  }),
+  row(
+    'drill schedule set never --window 02:00-03:00 --days sun --quiet sun',
+    'scheduleSet',
+    'schedules.never',
+    {
+      renews: ['setWallMs'],
+    },
+  ),
   row('drill schedule remove never', 'scheduleRemove', 'schedules.never'),
   row('automation pause --all --for 1h', 'stopAdd', 'stops.0', { renews: ['sinceWallMs', 'untilWallMs'] }),
   row('automation resume --all', 'stopResume', 'stops.0'),

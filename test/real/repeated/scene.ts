@@ -42,7 +42,8 @@ export const WATCHED_TOPIC = 'paid';
 
 function endpointOf(method: string, { pathname }: URL): EndpointName {
   const found = Object.entries(ENDPOINTS).find(
-    ([, one]) => one.method === method && new RegExp(`^${one.path.replaceAll(/:\w+/g, '[^/]+')}$`).test(pathname),
+    ([, one]) =>
+      one.method === method && new RegExp(`^${one.path.replaceAll(/:\w+/g, '[^/]+')}$`).test(pathname),
   );
   return (found?.[0] ?? assert.fail(`${method} ${pathname} is no endpoint`)) as EndpointName;
 }
@@ -114,7 +115,9 @@ export class Scene {
   async run(line: string, token = this.#standIn?.token ?? this.ground.tier.token): Promise<Said> {
     const words = line
       .split(' ')
-      .map((word) => word.replaceAll(/\{([\w-]+)\}/g, (_, name) => this.values.get(name) ?? assert.fail(name)));
+      .map((word) =>
+        word.replaceAll(/\{([\w-]+)\}/g, (_, name) => this.values.get(name) ?? assert.fail(name)),
+      );
     const nodes = this.#standIn?.url ?? this.#runningNodes.map(({ httpUrl }) => httpUrl).join();
     const env = { POLLUX_NODES: nodes, POLLUX_TOKEN: token };
     // Only the real process can open a node's data directory.

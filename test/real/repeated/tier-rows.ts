@@ -25,7 +25,10 @@ async function loseMajority(scene: Scene): Promise<void> {
   const { tier } = scene.ground;
   const [inIdcA, survivor, witness] = tier.nodes;
   await Promise.all([inIdcA.kill(), witness.kill()]);
-  await eventually('the survivor has no majority', async () => (await tier.call('GET', '/readyz')).status !== 200);
+  await eventually(
+    'the survivor has no majority',
+    async () => (await tier.call('GET', '/readyz')).status !== 200,
+  );
   scene.values.set('survivor', survivor.configFile);
 }
 
@@ -40,7 +43,11 @@ async function turnToUnfinishedUpgrade(scene: Scene): Promise<void> {
 }
 
 export const TIER_ROWS: readonly Row[] = [
-  row('init 127.0.0.1 127.0.0.2 127.0.0.3 --plain-clients --out {folder}/tier', [], 'tier/pollux-a/site.yaml'),
+  row(
+    'init 127.0.0.1 127.0.0.2 127.0.0.3 --plain-clients --out {folder}/tier',
+    [],
+    'tier/pollux-a/site.yaml',
+  ),
   row('secure authority --out {folder}/authority', [], 'authority/'),
   row('secure enforce-tls --config {folder}/tier/pollux-a/site.yaml', [], 'tier/pollux-a/site.yaml'),
   row('secure require-tokens --config {folder}/site.yaml', [], 'operator/site.yaml', {
@@ -56,16 +63,25 @@ export const TIER_ROWS: readonly Row[] = [
       await scene.must('consumer-group remove ledger');
     },
   }),
-  row('member add pollux-c --site idc-a --peer 127.0.0.1:{port} --http http://127.0.0.1:{other-port}', 'memberAdd', 'members.pollux-c', {
+  row(
+    'member add pollux-c --site idc-a --peer 127.0.0.1:{port} --http http://127.0.0.1:{other-port}',
+    'memberAdd',
+    'members.pollux-c',
+    {
+      given: takeFreePorts,
+    },
+  ),
+  row('member update pollux-c --sentinel 127.0.0.1:{port}', 'memberUpdate', 'pollux-c.addresses.sentinel', {
     given: takeFreePorts,
   }),
-  row('member update pollux-c --sentinel 127.0.0.1:{port}', 'memberUpdate', 'pollux-c.addresses.sentinel', { given: takeFreePorts }),
   row('member remove pollux-c', 'memberRemove', 'members.pollux-c'),
   row('member replace pollux-w', 'memberReplace', 'pollux-w.sinceIndex', {
     given: (scene) => scene.ground.tier.nodes[2].stop(),
     until: startEmptyWitness,
   }),
-  row('group lift-fence orders-a --unsafe', 'groupLiftFence', 'master.hasTimeFence = false', { given: loseMajority }),
+  row('group lift-fence orders-a --unsafe', 'groupLiftFence', 'master.hasTimeFence = false', {
+    given: loseMajority,
+  }),
   row('member recover --config {survivor} --unsafe', [], 'tier = ', {
     given: (scene) => scene.ground.tier.nodes[1].stop(),
   }),

@@ -21,13 +21,21 @@ const clientOf = ({ ground: { tier } }: Scene) => ({
   onEvent: () => undefined,
 });
 
-async function send(scene: Scene, message: { readonly id: string; readonly delayMs?: number }): Promise<void> {
+async function send(
+  scene: Scene,
+  message: { readonly id: string; readonly delayMs?: number },
+): Promise<void> {
   await using producer = new Producer(clientOf(scene));
   assert.equal((await producer.send(WATCHED_TOPIC, { ...message, body: 'an order' })).kind, 'acknowledged');
 }
 
 /** Runs a consumer that fails every message, until the command line prints `wanted`. */
-async function consumeUntil(scene: Scene, consumerGroup: string, line: string, wanted: RegExp): Promise<void> {
+async function consumeUntil(
+  scene: Scene,
+  consumerGroup: string,
+  line: string,
+  wanted: RegExp,
+): Promise<void> {
   const handler = () => assert.fail('the ledger is closed');
   await using consumer = new Consumer({ ...clientOf(scene), topic: WATCHED_TOPIC, consumerGroup, handler });
   consumer.start();
@@ -42,12 +50,16 @@ const STREAM_ROWS: readonly Row[] = [
   row('topic set paid --owner shop', 'topicChange', 'paid.owner = shop'),
   row('consumer-group add ledger --topic paid', 'consumerGroupAdd', 'consumerGroups.default/ledger'),
   row('consumer-group set ledger --max-attempts 1', 'consumerGroupChange', 'maxAttempts = 1'),
-  row('consumer-group pause ledger --reason rollout', 'consumerGroupPause', '= rollout', { renews: ['sinceWallMs'] }),
+  row('consumer-group pause ledger --reason rollout', 'consumerGroupPause', '= rollout', {
+    renews: ['sinceWallMs'],
+  }),
   row('consumer-group resume ledger', 'consumerGroupResume', '= rollout'),
   row('topic dead-letters resend paid ledger --all', 'deadLetterResend', 'master.keys', {
     given: (scene) => send(scene, { id: 'unlucky' }).then(() => leaveDeadLetter(scene)),
   }),
-  row('topic dead-letters drop paid ledger --all', 'deadLetterDrop', 'master.keys', { given: leaveDeadLetter }),
+  row('topic dead-letters drop paid ledger --all', 'deadLetterDrop', 'master.keys', {
+    given: leaveDeadLetter,
+  }),
   row('consumer-group rewind ledger --topic paid --to earliest', 'consumerGroupRewind', 'master.keys'),
   row('consumer-group skip ledger --topic paid --to now', 'consumerGroupSkip', 'master.keys'),
   row('message cancel reminder --topic paid', 'messageCancel', 'master.keys', {
@@ -59,19 +71,27 @@ const STREAM_ROWS: readonly Row[] = [
   }),
   row('consumer-group remove stray', 'consumerGroupRemove', 'consumerGroups.default/stray'),
   row('topic retention forget paid stray', 'backlogForget', '= stray'),
-  row('topic stop-writes paid --for 1h', 'writeStopSet', 'paid.writeStop', { renews: ['untilWallMs', 'sinceIndex'] }),
+  row('topic stop-writes paid --for 1h', 'writeStopSet', 'paid.writeStop', {
+    renews: ['untilWallMs', 'sinceIndex'],
+  }),
   row('topic resume-writes paid', 'writeStopSet', 'paid.writeStop'),
   row('topic abort paid', 'queueChangeAbort', 'paid.change', {
     // The unread message keeps the move from ending.
-    given: (scene) => send(scene, { id: 'unread' }).then(() => scene.must('topic move paid --to orders-b --no-wait')),
+    given: (scene) =>
+      send(scene, { id: 'unread' }).then(() => scene.must('topic move paid --to orders-b --no-wait')),
   }),
   row('topic remove paid', 'topicRemove', 'topics.default/paid'),
   row('topic move orders --to orders-b', 'queueChangeBegin', 'orders.queues'),
   row('group drain orders-b --to orders-a', 'queueChangeBegin', 'orders.queues'),
   row('lane set orders-b standalone', 'laneSet', 'lanes'),
-  row('external-cluster set events kafka --address 127.0.0.1:{port}@idc-a', 'externalClusterSet', 'externalClusters', {
-    given: async (scene) => scene.values.set('port', String(await freePort())),
-  }),
+  row(
+    'external-cluster set events kafka --address 127.0.0.1:{port}@idc-a',
+    'externalClusterSet',
+    'externalClusters',
+    {
+      given: async (scene) => scene.values.set('port', String(await freePort())),
+    },
+  ),
   row('external-cluster remove events', 'externalClusterRemove', 'externalClusters'),
 ];
 
@@ -91,7 +111,9 @@ const APPLICATION_ROWS: readonly Row[] = [
   }),
   row('service flow-rule shop pay --per-second 50', 'serviceRulesSet', '= pay'),
   row('service breaker shop pay --errors 10', 'serviceRulesSet', '= pay'),
-  row('silence add shop --for 1h --reason rollout', 'silenceAdd', 'silences.0', { renews: ['id', 'sinceWallMs', 'untilWallMs'] }),
+  row('silence add shop --for 1h --reason rollout', 'silenceAdd', 'silences.0', {
+    renews: ['id', 'sinceWallMs', 'untilWallMs'],
+  }),
   row('silence remove {silence}', 'silenceRemove', 'silences.0', {
     async given(scene) {
       const [id = ''] = (await scene.state()).silences.keys();
@@ -101,12 +123,16 @@ const APPLICATION_ROWS: readonly Row[] = [
   row('secure enforce-grants --off', 'grantPolicySet', 'enforcesGrants = false'),
   row('application require --approval --force', 'applicationPolicySet', 'requiresApproval = true'),
   row('apply {folder}/visa.yaml --request launch', 'applicationApply', '= launch', {
-    given: (scene) => addTeam(scene.ground, 'visa').then(() => writeApplication(scene, 'visa', withTopic('visas'))),
+    given: (scene) =>
+      addTeam(scene.ground, 'visa').then(() => writeApplication(scene, 'visa', withTopic('visas'))),
     token: tokenOf('visa'),
   }),
-  row('application requests decline {request} --reason early', 'requestDecide', '= early', { given: findRequest }),
+  row('application requests decline {request} --reason early', 'requestDecide', '= early', {
+    given: findRequest,
+  }),
   row('application requests approve {request} --reason agreed', 'requestDecide', 'topics.default/visas', {
-    given: (scene) => scene.must('apply {folder}/visa.yaml --request again', tokenOf('visa')).then(() => findRequest(scene)),
+    given: (scene) =>
+      scene.must('apply {folder}/visa.yaml --request again', tokenOf('visa')).then(() => findRequest(scene)),
   }),
   row('application allow', 'applicationPolicySet', 'requiresApproval = false'),
   row('application remove shop', 'applicationRemove', 'applications.default/shop'),
@@ -114,10 +140,18 @@ const APPLICATION_ROWS: readonly Row[] = [
 
 /** A mock broker joins the set `controlled`, whose controller is the tier. */
 async function joinController(scene: Scene): Promise<void> {
-  const setup = { name: 'controlled', isMaster: false, isControllerMode: true, epochs: [], maxOffset: 1_000n };
+  const setup = {
+    name: 'controlled',
+    isMaster: false,
+    isControllerMode: true,
+    epochs: [],
+    maxOffset: 1_000n,
+  };
   const broker = await ScriptedBroker.start({ ...setup, brokerId: 0 });
   const place = { cluster: 'DefaultCluster', name: setup.name, address: broker.address };
-  const clients = await Promise.all(scene.ground.tier.nodes.map((node) => remotingClient({ port: node.rocketmqPort })));
+  const clients = await Promise.all(
+    scene.ground.tier.nodes.map((node) => remotingClient({ port: node.rocketmqPort })),
+  );
   const callers = clients.map((client) => new BrokerCaller(client, place));
   const brokerId = (await callers[0]?.applyForId()) ?? assert.fail();
   broker.model.state = { ...setup, brokerId };
@@ -135,7 +169,12 @@ async function joinController(scene: Scene): Promise<void> {
 }
 
 async function registerMockSet(scene: Scene): Promise<void> {
-  const set = await startMockSet(scene.ground.tier.nodes[1], 'plain', `127.0.0.1:${await freePort()}`, 'idc-a');
+  const set = await startMockSet(
+    scene.ground.tier.nodes[1],
+    'plain',
+    `127.0.0.1:${await freePort()}`,
+    'idc-a',
+  );
   scene.closeLater(() => set.stop());
 }
 
@@ -147,10 +186,23 @@ const ROCKETMQ_ROWS: readonly Row[] = [
     ...REGISTERED,
     given: registerMockSet,
   }),
-  row('topic set Invoices --owner shop --cluster DefaultCluster', 'rocketmqTopicChange', 'Invoices.owner = shop', REGISTERED),
+  row(
+    'topic set Invoices --owner shop --cluster DefaultCluster',
+    'rocketmqTopicChange',
+    'Invoices.owner = shop',
+    REGISTERED,
+  ),
   row('topic near Invoices strict', 'topicNearSet', '= strict', REGISTERED),
-  row('topic remove Invoices --force --cluster DefaultCluster', 'rocketmqTopicRemove', 'Invoices', REGISTERED),
-  row('broker-set elect controlled --to 1 --unsafe', 'brokerSetElect', 'controlled.master = 1', { ...REGISTERED, given: joinController }),
+  row(
+    'topic remove Invoices --force --cluster DefaultCluster',
+    'rocketmqTopicRemove',
+    'Invoices',
+    REGISTERED,
+  ),
+  row('broker-set elect controlled --to 1 --unsafe', 'brokerSetElect', 'controlled.master = 1', {
+    ...REGISTERED,
+    given: joinController,
+  }),
   row('broker-set set controlled --detection 1m', 'brokerSetChange', 'detectionMs = 60000', REGISTERED),
 ];
 

@@ -79,8 +79,7 @@ export function checkNotRepeated(
     return isRepeated ? refused('duplicateName', message, field) : accepted(null);
   }
   if (to !== master) return accepted(null);
-  if (isServing(context, group, now))
-    return refuseMasterAsTarget(group);
+  if (isServing(context, group, now)) return refuseMasterAsTarget(group);
   if (context.freshReport(group, to, now) !== null) return accepted(null);
   const why = whyUnread(context, group, to, now);
   const message = `Nothing was done: ${to} is the master of ${key}, and ${why}. Name the server that is to replace it.`;

@@ -20,7 +20,8 @@ const hasFailedOver = (changes: readonly SiteChange[], idc: SiteName): boolean =
   changes.findLast(({ from, to }) => from === idc && to !== idc)?.isPlanned === false;
 
 function changesOfGroup({ history }: MetadataState, group: BrokerGroup): SiteChange[] {
-  const siteOf = (id: BrokerGroup['master'] | undefined) => (id == null ? null : findReplica(group, id)?.site);
+  const siteOf = (id: BrokerGroup['master'] | undefined) =>
+    id == null ? null : findReplica(group, id)?.site;
   return history
     .filter((record) => record.group === group.key && record.outcome === 'completed')
     .map(({ from, to, reason }) => ({
