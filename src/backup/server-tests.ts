@@ -1,4 +1,4 @@
-/** Chooses the Redis servers at which a restore, a recovery or a resumption logs in first, and judges a restore's results. */
+/** Chooses the brokers that a restore, a recovery or a resumption asks first, and judges a restore's results. */
 import type { ServerTest } from '../contract/backup.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { firstNames } from '../core/primitives/lists.ts';
@@ -6,6 +6,7 @@ import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import type { Command } from '../core/state/command.ts';
 import { accountsOf } from '../core/state/groups/accounts.ts';
 import { isManagedRedis } from '../core/state/queries.ts';
+import type { Broker } from '../core/state/rocketmq/broker-set-state.ts';
 import type { MetadataState } from '../core/state/state.ts';
 import { SUCCESSION_LEVEL } from '../core/state/tier/succession-state.ts';
 import type { RestoreStep } from './restore-plan.ts';
@@ -41,6 +42,10 @@ export function serversToAsk(state: MetadataState) {
     })),
   );
 }
+
+/** The RocketMQ brokers of this tier that are asked whether their sites can be reached. */
+export const brokersToAsk = ({ brokerSets }: MetadataState): readonly Broker[] =>
+  sampleOf([...brokerSets.values()]).flatMap(({ brokers }) => [...brokers.values()]);
 
 const namesOf = (tests: readonly ServerTest[]): string =>
   firstNames(

@@ -53,6 +53,13 @@ type GuardsPorts = {
   readonly state: () => Pick<MetadataState, 'groups'>;
 };
 
+type RangesSetting = 'operatorRanges' | 'brokerRanges';
+
+export function rocketmqFilterOf({ rocketmq }: Configuration, setting: RangesSetting): AddressFilter {
+  const ranges = rocketmq?.[setting];
+  return ranges === undefined ? () => true : filterOfRanges(`rocketmq.${setting}`, ranges);
+}
+
 export class ListenerGuards {
   readonly #configuration: Configuration;
   readonly #ports: GuardsPorts;
@@ -149,9 +156,8 @@ export class ListenerGuards {
   }
 
   /** The address filter for a list of ranges in the configuration. If the list is absent, every address passes. */
-  filterOf(setting: 'operatorRanges' | 'brokerRanges'): AddressFilter {
-    const ranges = this.#configuration.rocketmq?.[setting];
-    return ranges === undefined ? () => true : filterOfRanges(`rocketmq.${setting}`, ranges);
+  filterOf(setting: RangesSetting): AddressFilter {
+    return rocketmqFilterOf(this.#configuration, setting);
   }
 
   /**

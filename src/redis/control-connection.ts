@@ -360,7 +360,9 @@ async function markCommands(
   const users = await keeper.listUsers();
   if (!users.ok) return users;
   const marks = otherTierMarks(users.value, tier.id);
-  const missing = ownMarks(settings.steeringSecret, target, tier).filter((name) => !users.value.includes(name));
+  const missing = ownMarks(settings.steeringSecret, target, tier).filter(
+    (name) => !users.value.includes(name),
+  );
   const marking = missing.map((name) => ['ACL', 'SETUSER', name, 'off']);
   const [otherMark] = marks;
   if (otherMark === undefined && (tier.claim === null || users.value.includes(tierMark(tier.id))))

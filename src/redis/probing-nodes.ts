@@ -28,7 +28,8 @@ export async function watchForProbes(settings: DriverSettings, target: ControlTa
       : session;
     if (!clients.ok) {
       // A server that has listed recent probes before must not count as lost.
-      const isSilent = clients.reason === 'unreachable' && clients.code !== 'certificate' && watchedMs < READ_EVERY_MS;
+      const isSilent =
+        clients.reason === 'unreachable' && clients.code !== 'certificate' && watchedMs < READ_EVERY_MS;
       return isSilent ? { kind: 'silent' } : { kind: 'refusing', why: clients.detail };
     }
     const probes = recentProbes(String(clients.value));

@@ -134,7 +134,10 @@ async function liftOn(
 }
 
 /** Logs in as the visitor user, which takes no part in the ordering of terms, so that any leader can still fence the server. */
-export function visit(settings: DriverSettings, target: ControlTarget): Promise<ActionStep<ControlConnection>> {
+export function visit(
+  settings: DriverSettings,
+  target: ControlTarget,
+): Promise<ActionStep<ControlConnection>> {
   const { version = OWN_ACCOUNTS, fileVersion = version } = target.accounts ?? {};
   return openSession(settingsFor(settings, target), {
     ...target,

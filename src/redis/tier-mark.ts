@@ -61,7 +61,11 @@ export function ownMarks(
 }
 
 /** The ranks that those marks prove on this server, the highest first. */
-export function provenRanks(steeringSecret: string, server: ReplicaRef, marks: readonly string[]): TierRank[] {
+export function provenRanks(
+  steeringSecret: string,
+  server: ReplicaRef,
+  marks: readonly string[],
+): TierRank[] {
   const ranks = marks.flatMap((mark) => {
     const [id, origin, epoch] = mark.slice(TIER_MARK_PREFIX.length).split(':');
     const { data: rank } = tierRankSchema.safeParse({ id, origin, epoch: Number(epoch) });
@@ -87,7 +91,9 @@ export function isInherited(
 ): boolean {
   const marks = otherTierMarks(users, id);
   if (succession === undefined || marks.length === 0) return false;
-  const outranked = provenRanks(steeringSecret, server, marks).filter((rank) => succeeds(succession.rank, rank));
+  const outranked = provenRanks(steeringSecret, server, marks).filter((rank) =>
+    succeeds(succession.rank, rank),
+  );
   const predecessors = [...succession.predecessors, ...outranked.map((rank) => rank.id)];
   if (!marks.every((mark) => predecessors.includes(tierOfMark(mark)))) return false;
   return succession.wasAway || users.every((name) => sessionOrderOf(name) === null);

@@ -12,14 +12,26 @@ test('an operator takes back the stop for a recovery that was given up, and then
   const { tier } = ground;
   const [inIdcA, survivor, witness] = tier.nodes;
   const atOldTier = (line: string) => operate({ tier: { ...tier, urls: [inIdcA.httpUrl] } }, line);
-  const statusAt = async (node = inIdcA) => (await tier.call('GET', '/v1/status', undefined, node)).body as StatusAnswer;
+  const statusAt = async (node = inIdcA) =>
+    (await tier.call('GET', '/v1/status', undefined, node)).body as StatusAnswer;
   const alertOf = (name: string) =>
-    eventually(`the alert ${name}`, async () => (await statusAt()).alerts.find((alert) => alert.name === name)?.message);
+    eventually(
+      `the alert ${name}`,
+      async () => (await statusAt()).alerts.find((alert) => alert.name === name)?.message ?? null,
+    );
   const master = ground.groups[0]?.servers[0]?.redis.client() ?? assert.fail();
-  await master.pipeline().set('before', '1').wait(1, 0).exec().finally(() => master.disconnect());
+  await master
+    .pipeline()
+    .set('before', '1')
+    .wait(1, 0)
+    .exec()
+    .finally(() => master.disconnect());
 
   await Promise.all(tier.nodes.map((node) => node.kill()));
-  assert.match(await operate(ground, 'member recover --unsafe --config', survivor.configFile), /No node probes/);
+  assert.match(
+    await operate(ground, 'member recover --unsafe --config', survivor.configFile),
+    /No node probes/,
+  );
   await survivor.start();
   await eventually('the new tier has the group', async () => isWhole(await ground.group('orders')));
   await Promise.all([inIdcA.start(), witness.start()]);

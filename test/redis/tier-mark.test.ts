@@ -22,7 +22,8 @@ test('only a mark that is signed with the steering secret proves a rank', () => 
   assert.deepEqual(provenRanks(SECRET, SERVER, ownMarks('another secret', SERVER, tier)), []);
   assert.deepEqual(
     provenRanks(
-      SECRET, SERVER,
+      SECRET,
+      SERVER,
       marks.map((mark) => mark.replace(':200:', ':900:')),
     ),
     [],

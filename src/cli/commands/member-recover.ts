@@ -71,7 +71,7 @@ export const memberRecover: Subcommand = (register) =>
       )
       .option(
         '--assume-lost',
-        "go on although a process at another node's address refuses the handshake, and do not ask the Redis servers whether other nodes still probe them",
+        'go on although the other nodes may only be hidden from this machine: ignore refused handshakes, and do not ask the brokers',
       )
       .option(
         '--epoch <number>',
@@ -79,9 +79,17 @@ export const memberRecover: Subcommand = (register) =>
         readCount(1),
       ),
     async ({ recoverNode, paint, progress }, { options: { config, unsafe, epoch, assumeLost } }) => {
-      const order = { config, epoch: epoch ?? null, isApplied: unsafe === true, ...(assumeLost && { assumesLost: true }) };
+      const order = {
+        config,
+        epoch: epoch ?? null,
+        isApplied: unsafe === true,
+        ...(assumeLost && { assumesLost: true }),
+      };
       const recover = must(recoverNode, 'the pollux command supplies the recovery');
-      const recovery = await progress.during('reading the log, and looking for the other nodes', recover(order));
+      const recovery = await progress.during(
+        'reading the log, and looking for the other nodes',
+        recover(order),
+      );
       if (!recovery.ok) return failureOutcome({ kind: 'refused', node: config, refusal: recovery.refusal });
       const { snapshot, formerState: _, ...shown } = recovery.value;
       const json = { ...shown, term: snapshot.term, applied: order.isApplied };

@@ -4,7 +4,11 @@ import { done } from '../outcome.ts';
 import type { Complete } from '../register.ts';
 import { lineList, type Paint, section } from '../terminal.ts';
 
-function resumeText(paint: Paint, successor: string, { resumed, finishesUpgrade }: AnswerOf<'tierResume'>): string {
+function resumeText(
+  paint: Paint,
+  successor: string,
+  { resumed, finishesUpgrade }: AnswerOf<'tierResume'>,
+): string {
   const head = resumed
     ? 'The tier manages its brokers again.'
     : 'Plan: the tier manages its brokers again. Nothing was changed.';

@@ -34,8 +34,8 @@ export class Replacement {
     this.#metMs = nowMs;
   }
 
-  /** An operator has taken the stop back. */
-  resumed(): void {
+  /** Ends a stop that is not committed. A successor that still runs is soon met again. */
+  forgetMeeting(): void {
     this.#met = null;
   }
 

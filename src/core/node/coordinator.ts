@@ -299,7 +299,7 @@ export class Coordinator {
     auditApproval(context, applied, index);
     if (command.type === 'tier.raiseLevel' || command.type === 'replica.note') this.#watched = false;
     if (command.type === 'tier.bootstrap' || command.type === 'member.change') context.adoptMembers();
-    if (command.type === 'tier.resume' && result.ok) this.replacement.resumed();
+    if (command.type === 'tier.resume' && result.ok) this.replacement.forgetMeeting();
     const key = groupOf(command);
     if (key !== null) {
       const run = context.runs.get(key);
@@ -319,6 +319,8 @@ export class Coordinator {
 
   /** The whole state was replaced by a snapshot. */
   restored(now: Instant): CoordinatorEffect[] {
+    // The snapshot may cover a `tier.resume`.
+    this.replacement.forgetMeeting();
     this.#context.adoptMembers();
     this.#context.runs.clear();
     this.#context.closeWatch.doubtAll(now);
@@ -529,8 +531,8 @@ export class Coordinator {
     if (group === null) return;
     const run = this.#runOf(group, now);
     noteBoot(context, group, run, done, now);
-    if (done.action.kind === 'restoreUsers') return;
     noteDispute(run, done);
+    if (done.action.kind === 'restoreUsers') return;
     // A result from an earlier phase proves nothing in this one. The action is issued again if it is still needed.
     if (done.phaseKey !== run.phaseKey) {
       this.#reconcile(group, now);

@@ -405,7 +405,10 @@ export class NodeLoop {
         this.#coordinator.stalled(now);
         return;
       case 'otherTier':
-        this.#coordinator.replacement.meet({ rank: input.rank, provenBy: `node ${input.node}` }, now.monotonicMs);
+        this.#coordinator.replacement.meet(
+          { rank: input.rank, provenBy: `node ${input.node}` },
+          now.monotonicMs,
+        );
         return;
       case 'handOver':
         this.#handOver(now);
@@ -471,9 +474,16 @@ export class NodeLoop {
 
   /** Nobody waits for the reply: the command is proposed again until it is applied. */
   #proposeSuccessor(now: Instant): void {
-    const command = this.#coordinator.replacement.takeCommand(now.monotonicMs);
+    if (!this.#coordinator.isReplaced()) return;
+    const status = this.#raft.status();
+    const { role, leader } = status;
+    // A node that lags may not have applied `tier.resume` yet, and would stop the tier again.
+    const isCaughtUp =
+      role === 'leader'
+        ? mayDecide(status, this.state())
+        : this.#currency.isCurrent(this.state().appliedIndex, now.monotonicMs);
+    const command = isCaughtUp ? this.#coordinator.replacement.takeCommand(now.monotonicMs) : null;
     if (command === null) return;
-    const { role, leader } = this.#raft.status();
     if (role === 'leader') this.#perform([{ kind: 'propose', command, requester: null }]);
     else if (leader !== null) {
       const message = {

@@ -349,7 +349,7 @@ export const LIMITS = {
   countsPerRestoredEpoch: 1_000,
   /** The replaced tiers whose ids a recovered or restored tier remembers: the first one, and the most recent ones. */
   predecessors: 8,
-  /** The Redis groups at whose servers the plan of a restore tests its secrets. */
+  /** The groups whose brokers a restore, a recovery or a resumption asks before it begins. */
   groupsTestedForRestore: 32,
   /** Bytes of an old master's unreplicated writes that are parsed before yielding to the event loop. */
   tailBytesParsedAtOnce: 1024 * 1024,

@@ -29,7 +29,12 @@ export const serverIdentitySchema = z.object({
    * probed the server less than this long ago. It is set only if the rank was signed for this very server.
    */
   otherTier: z
-    .object({ id: z.string(), hasSteered: z.boolean(), rank: tierRankSchema.optional(), probedWithinMs: countSchema.optional() })
+    .object({
+      id: z.string(),
+      hasSteered: z.boolean(),
+      rank: tierRankSchema.optional(),
+      probedWithinMs: countSchema.optional(),
+    })
     .nullable(),
   /**
    * The group that the server's data belongs to, according to a marker that this pollux installation wrote into the

@@ -11,12 +11,18 @@ import { type HttpListenerPorts, serveBody } from '../endpoint.ts';
 async function checkNoOtherTierProbes({ nodeApi, servers }: HttpListenerPorts): Promise<Result<null>> {
   if (servers === undefined) return accepted(null);
   const tests = await Promise.all(
-    serversToAsk(nodeApi.state()).map(async (target) => ({ target, ...(await servers.testTakeover(target)) })),
+    serversToAsk(nodeApi.state()).map(async (target) => ({
+      target,
+      ...(await servers.testTakeover(target)),
+    })),
   );
   const inUse = tests.find(({ result }) => result === 'otherTier');
   if (inUse === undefined) return accepted(null);
   const { replica, group } = inUse.target;
-  return refused('preflightFailed', `This tier stays stopped, because ${replica} of ${group} is in use: ${inUse.detail}.`);
+  return refused(
+    'preflightFailed',
+    `This tier stays stopped, because ${replica} of ${group} is in use: ${inUse.detail}.`,
+  );
 }
 
 /** A stopped tier refuses `pollux tier upgrade finish`, so a tier that stopped under 0.5.0 finishes its upgrade here. */
@@ -27,14 +33,20 @@ function upgradeFirst({ nodeApi, version, peers }: HttpListenerPorts): Result<re
   // A node that was recovered never connects again. The handshake keeps out any absent node of an older release.
   const raise = planRaise(members.filter(({ connected }) => connected));
   if (raise.ok) return accepted([raise.value]);
-  return refused(raise.refusal.code, 'This tier stays stopped, because a running node has an older release. Upgrade it, and try again.');
+  return refused(
+    raise.refusal.code,
+    'This tier stays stopped, because a running node has an older release. Upgrade it, and try again.',
+  );
 }
 
 export const tierResume = serveBody(ENDPOINTS.tierResume, async ({ body, by, ports }) => {
   const { nodeApi, clock } = ports;
   const successor = nodeApi.successor?.() ?? null;
   if (successor === null)
-    return refused('invalidRequest', `Nothing was changed, because the tier of ${nodeApi.status().node} has not stopped.`);
+    return refused(
+      'invalidRequest',
+      `Nothing was changed, because the tier of ${nodeApi.status().node} has not stopped.`,
+    );
   if (successor.rank.id !== body.successor) return refuseOtherSuccessor(successor.rank, body.successor);
   const upgrade = upgradeFirst(ports);
   if (!upgrade.ok) return upgrade;
@@ -42,7 +54,12 @@ export const tierResume = serveBody(ENDPOINTS.tierResume, async ({ body, by, por
   if (!isGone.ok) return isGone;
   const finishesUpgrade = upgrade.value.length > 0;
   if (!body.unsafe) return { ...accepted({ resumed: false, finishesUpgrade }), lookedOnly: true } as const;
-  const resume = { type: 'tier.resume', successorId: body.successor, by, wallMs: clock.now().wallMs } as const;
+  const resume = {
+    type: 'tier.resume',
+    successorId: body.successor,
+    by,
+    wallMs: clock.now().wallMs,
+  } as const;
   for (const command of [...upgrade.value, resume]) {
     const committed = await nodeApi.submit({ type: 'propose', command, untilApplied: true });
     if (!committed.ok) return committed;

@@ -106,6 +106,8 @@ type PeerLinkOptions = {
   readonly onOtherTier?: (theirs: Hello) => void;
   /** Called when a dial fails although a process has accepted the connection, and has answered or closed it in time. */
   readonly onTurnedAway?: (why: string) => void;
+  /** Called when the peer's host answers a dial, and says that nothing listens at the port. */
+  readonly onPortClosed?: () => void;
   readonly secret: string;
   readonly tls?: PeerTls | null | undefined;
   /** A fresh hello, with a nonce of its own. */
@@ -268,6 +270,9 @@ export class PeerLink {
     let isAccepted = false;
     socket.once('connect', () => {
       isAccepted = true;
+    });
+    socket.once('error', (error: NodeJS.ErrnoException) => {
+      if (error.code === 'ECONNREFUSED') this.#options.onPortClosed?.();
     });
     const connection = openPeerConnection(socket, {
       onFrame: (payload) => this.#receive(connection, payload),

@@ -19,7 +19,9 @@ export type RollCallAnswer =
   | { readonly kind: 'proven'; readonly tierId: string | null }
   /** A process runs there, but the handshake has failed, as with an expired certificate or another secret. */
   | { readonly kind: 'refusing'; readonly why: string }
-  /** Nothing listens at the address, or nothing has answered within one handshake's time. */
+  /** The host has answered that nothing listens at the port. */
+  | { readonly kind: 'absent' }
+  /** Nothing has answered within one handshake's time. */
   | { readonly kind: 'silent' };
 
 /** Dials a node's address. The caller names a tier that does not exist, so the handshake ends after the peer's proof. */
@@ -43,15 +45,19 @@ export function callPeer(
       timing: PEER_TIMING,
       random: Math.random,
       addresses: () => [address],
+      // Only a node that has joined no tier gets this far.
       objection: ({ tierId }) => {
- finish({ kind: 'proven', tierId });
- return 'otherTier';
-},
+        finish({ kind: 'proven', tierId });
+        return 'otherTier';
+      },
       onRetired: () => undefined,
       onOtherTier: ({ tierId }) => finish({ kind: 'proven', tierId }),
- onTurnedAway: (why) => {
- failure = { kind: 'refusing', why };
-},
+      onPortClosed: () => {
+        failure = { kind: 'absent' };
+      },
+      onTurnedAway: (why) => {
+        failure = { kind: 'refusing', why };
+      },
       hello: () => ({
         protocolVersion: PROTOCOL_VERSION,
         node: self,

@@ -117,7 +117,8 @@ async function readIdentity(
   const report = reportFrom(fields.value);
   if (!report.ok) return report;
   const names = users.ok ? users.value : [];
-  const inherits = target.tier !== undefined && isInherited(settings.steeringSecret, target, target.tier, names);
+  const inherits =
+    target.tier !== undefined && isInherited(settings.steeringSecret, target, target.tier, names);
   const otherMarks = inherits ? [] : otherTierMarks(names, tierId);
   const [otherMark] = otherMarks;
   const [rank] = provenRanks(settings.steeringSecret, target, otherMarks);
@@ -131,7 +132,9 @@ async function readIdentity(
     unsavedChanges: asCount(integerField(fields.value, 'rdb_changes_since_last_save')),
     keeper: knowsKeeper ? 'own' : unknownKeeper,
     otherTier:
-      otherMark === undefined ? null : { id: tierOfMark(otherMark), hasSteered, ...(rank && { rank }), ...probed },
+      otherMark === undefined
+        ? null
+        : { id: tierOfMark(otherMark), hasSteered, ...(rank && { rank }), ...probed },
     dataOf: mark.ok && mark.value?.tierId === tierId ? mark.value.group : null,
     isFenced: fence.ok && fence.value[1] === MIN_REPLICAS_OUT_OF_REACH,
     wasSteered: wasSteered(fields.value) || (inherits && hasSteered),

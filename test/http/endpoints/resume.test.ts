@@ -23,7 +23,10 @@ test('a stop that 0.5.0 has committed is taken back once the running nodes are u
   node.peers = witnessAt(SUCCESSION_LEVEL);
   await refusal('memberOutdated', '/v1/resume', resume(true));
   node.peers = witnessAt(FEATURE_LEVEL);
-  assert.deepEqual(await ask(ENDPOINTS.tierResume, '/v1/resume', resume(false)), { resumed: false, finishesUpgrade: true });
+  assert.deepEqual(await ask(ENDPOINTS.tierResume, '/v1/resume', resume(false)), {
+    resumed: false,
+    finishesUpgrade: true,
+  });
   assert.deepEqual([node.store.featureLevel, node.store.successor?.rank], [SUCCESSION_LEVEL, rank]);
 
   await ask(ENDPOINTS.tierResume, '/v1/resume', resume(true));

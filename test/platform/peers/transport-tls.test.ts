@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { mkdtempSync, rmSync } from 'node:fs';
+import { createServer as createPlainServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
@@ -75,6 +76,9 @@ for (const [what, ofA, ofB, why] of [
 test('a roll call tells a node that refuses it from one that is gone', async (t) => {
   const { b } = await pair(t, null, tlsOf('enforcing'));
   const running = b.address() ?? assert.fail();
+  const mute = { host: LOOPBACK, port: await freePort() };
+  const muteServer = createPlainServer((socket) => socket.on('error', () => undefined).resume()).listen(mute);
+  t.after(() => muteServer.close());
   const call = async (address: typeof running, tls: PeerTls | null, secret = SECRET) =>
     (await callPeer(B, address, { self: A, secret, tls, logger: recordingLogger() })).kind;
   const answers = await Promise.all([
@@ -83,8 +87,9 @@ test('a roll call tells a node that refuses it from one that is gone', async (t)
     call(running, tlsOf('enforcing', 'unknown')),
     call(running, null),
     call({ host: LOOPBACK, port: await freePort() }, tlsOf('enforcing')),
+    call(mute, tlsOf('enforcing')),
   ]);
-  assert.deepEqual(answers, ['proven', 'refusing', 'refusing', 'refusing', 'silent']);
+  assert.deepEqual(answers, ['proven', 'refusing', 'refusing', 'refusing', 'absent', 'silent']);
 });
 
 test('a relay with a certificate of the same authority cannot pass the proofs on', async (t) => {

@@ -73,6 +73,8 @@ export class Scene {
   readonly values = new Map<string, string>();
   /** The endpoints that command lines have called. */
   readonly called = new Set<EndpointName>();
+  /** While this is set, the state is read from the first running node's own copy. */
+  hasNoLeader = false;
   readonly #servers = new Map<string, RedisServer>();
   readonly #clients = new Map<RedisServer, Redis>();
   readonly #closers: (() => unknown)[] = [];
@@ -162,7 +164,7 @@ export class Scene {
   async state(): Promise<MetadataState> {
     const nodes = this.#runningNodes.map(({ httpUrl }) => httpUrl);
     const connection = { nodes, token: this.ground.tier.token, timeoutMs: ANSWER_TIMEOUT_MS };
-    const backup = taken(await downloadBackup(connection, nodes.length === 1, parseBackup), 'the state');
+    const backup = taken(await downloadBackup(connection, nodes.length === 1 || this.hasNoLeader, parseBackup), 'the state');
     return backup.ok ? backup.value.state : assert.fail(backup.refusal.message);
   }
 

@@ -3,6 +3,9 @@ import { readFileSync, rmSync } from 'node:fs';
 import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { fakeNode, TOKEN } from '../../http/fake-node.ts';
 import { closeListeners, openListener } from '../../http/listener-fixture.ts';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { isManagedRedis } from '../../../src/core/state/queries.ts';
+import type { Replica } from '../../../src/core/state/state.ts';
 import { eventually } from '../../support/eventually.ts';
 import { freePort } from '../../support/ports.ts';
 import { type Row, row } from './row.ts';
@@ -40,6 +43,36 @@ async function turnToUnfinishedUpgrade(scene: Scene): Promise<void> {
   const { url } = await openListener(node);
   scene.closeLater(closeListeners);
   scene.turnTo({ url, token: TOKEN, state: node.store });
+}
+
+/** The guide asks an operator to wait this long between the successor's end and `tier resume`. */
+const SUCCESSOR_GONE_MS = 10_000;
+
+async function serversOfManagedGroups(scene: Scene): Promise<Replica[]> {
+  const state = await scene.state();
+  return [...state.groups.values()].flatMap(({ key, replicas }) => (isManagedRedis(state, key) ? replicas : []));
+}
+
+/** The recovered node takes all servers, stops the returning nodes, and then ends. */
+async function giveUpRecovery(scene: Scene): Promise<void> {
+  const [inIdcA, survivor, witness] = scene.ground.tier.nodes;
+  scene.hasNoLeader = true;
+  await survivor.start();
+  await eventually('the recovered tier has all servers', async () =>
+    (await serversOfManagedGroups(scene)).every(({ incarnation }) => incarnation !== null),
+  );
+  await Promise.all([inIdcA.start(), witness.start()]);
+  const successor = await eventually('the old tier has stopped', async () => (await scene.state()).successor?.rank.id ?? null);
+  scene.values.set('successor', successor);
+  await survivor.kill();
+  await sleep(SUCCESSOR_GONE_MS);
+}
+
+async function noteTakenServers(scene: Scene): Promise<void> {
+  scene.hasNoLeader = false;
+  await eventually('the resumed tier has read the marks', async () =>
+    (await serversOfManagedGroups(scene)).every(({ isOfSuccessor }) => isOfSuccessor),
+  );
 }
 
 export const TIER_ROWS: readonly Row[] = [
@@ -84,6 +117,10 @@ export const TIER_ROWS: readonly Row[] = [
   }),
   row('member recover --config {survivor} --unsafe', [], 'tier = ', {
     given: (scene) => scene.ground.tier.nodes[1].stop(),
+  }),
+  row('tier resume {successor} --unsafe', 'tierResume', 'successor.rank.id', {
+    given: giveUpRecovery,
+    until: noteTakenServers,
   }),
   row('tier upgrade finish', 'upgradeFinish', 'featureLevel', { given: turnToUnfinishedUpgrade }),
 ];

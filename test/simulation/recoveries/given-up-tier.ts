@@ -15,6 +15,8 @@ export class GivenUpTier {
   readonly #plan: GivenUpPlan;
   readonly #production: SimulatedNode;
   readonly #other: SimulatedNode;
+  /** Whether production could reach a node or a server of the other tier while that tier ran. */
+  #couldBeMet = false;
 
   constructor(scene: Scene, plan: GivenUpPlan) {
     this.#scene = scene;
@@ -75,8 +77,11 @@ export class GivenUpTier {
   }
 
   #giveUp(): void {
-    const { world, tier } = this.#scene;
+    const { world, tier, groups } = this.#scene;
     world.note('the new tier is given up');
+    // A tier that has given a group its master also takes the servers beyond the cut, if it reaches them.
+    const marked = groups.flatMap((group) => group.markedBy(TIER_ID).map((id) => group.model.byReplica.get(id)));
+    this.#couldBeMet = this.#plan.outlivesCutMs > 0 || marked.some((server) => server?.place === SITES.a);
     if (this.#plan.vanishes)
       for (const site of [SITES.a, SITES.b]) tier.network.cut(this.#other.name, site, 'steering');
     this.#other.crash(0);
@@ -85,22 +90,37 @@ export class GivenUpTier {
   async #resumeIfStopped(): Promise<void> {
     const { world } = this.#scene;
     const successor = this.#production.loop().successor();
-    // A stop for a tier that was gone before the cut ended is left to the oracle of the spared groups.
-    if (successor === null || this.#plan.outlivesCutMs === 0) return;
-    const command = { type: 'tier.resume', successorId: successor.rank.id, by: 'operator', wallMs: 0 } as const;
+    // A stop for a tier that production cannot have met is left to the oracle of the spared groups.
+    if (successor === null || !this.#couldBeMet) return;
+    const command = {
+      type: 'tier.resume',
+      successorId: successor.rank.id,
+      by: 'operator',
+      wallMs: 0,
+    } as const;
     await order(world, this.#production, { type: 'propose', command });
     world.count('resumedTiers');
   }
 
   async #demandMasters(property: string, groups: readonly JudgedGroup[]): Promise<void> {
-    const nodes = this.#scene.world.nodes.filter(({ isRunning, name }) => isRunning && FOUNDERS.includes(name));
-    await this.#scene.until(property, () => groups.every((group) => nodes.every((node) => group.hasOneMaster(node))));
+    const nodes = this.#scene.world.nodes.filter(
+      ({ isRunning, name }) => isRunning && FOUNDERS.includes(name),
+    );
+    await this.#scene.until(property, () =>
+      groups.every((group) => nodes.every((node) => group.hasOneMaster(node))),
+    );
     await this.#scene.takesWrites(property, this.#production, groups);
   }
 
   #demandWrites(group: JudgedGroup): void {
-    const gone = group.writesOf(this.#production).find(({ id }) => !holds(group.masterAt(this.#production), id));
-    this.#scene.demand('a group that the other tier never touched loses no write', gone === undefined, gone?.id);
+    const gone = group
+      .writesOf(this.#production)
+      .find(({ id }) => !holds(group.masterAt(this.#production), id));
+    this.#scene.demand(
+      'a group that the other tier never touched loses no write',
+      gone === undefined,
+      gone?.id,
+    );
   }
 
   /** The operator takes back each server that an alert names, and forces a failover if the group then has no master. */
@@ -109,11 +129,22 @@ export class GivenUpTier {
     const node = this.#production;
     for (const replica of group.markedBy(TIER_ID)) {
       await this.#scene.until('an alert names each server of the other tier', () =>
-        node.loop().alerts().some(({ name, id }) => name === 'otherTier' && id.endsWith(replica)),
+        node
+          .loop()
+          .alerts()
+          .some(({ name, id }) => name === 'otherTier' && id.endsWith(replica)),
       );
-      await order(world, node, { type: 'takeReplica', group: group.key, replica, planOnly: false, unsafe: true, by: 'operator' });
+      await order(world, node, {
+        type: 'takeReplica',
+        group: group.key,
+        replica,
+        planOnly: false,
+        unsafe: true,
+        by: 'operator',
+      });
     }
-    if (!(await world.runUntil(() => group.hasOneMaster(node), 2 * STAYS_MS))) await group.promoteFullest(node);
+    if (!(await world.runUntil(() => group.hasOneMaster(node), 2 * STAYS_MS)))
+      await group.promoteFullest(node);
     await group.degrade(node);
   }
 }

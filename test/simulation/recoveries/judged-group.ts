@@ -94,7 +94,14 @@ export class JudgedGroup {
   #promote(node: SimulatedNode, merit: (server: ModelServer) => number): Promise<void> {
     const ranked = [...this.model.byReplica].sort(([, one], [, other]) => merit(other) - merit(one));
     const to = replicaId(must(ranked[0], 'a group has a server')[0]);
-    const request = { type: 'failover', group: this.key, to, unsafe: true, by: 'operator', note: 'lost' } as const;
+    const request = {
+      type: 'failover',
+      group: this.key,
+      to,
+      unsafe: true,
+      by: 'operator',
+      note: 'lost',
+    } as const;
     return order(this.#tier.world, node, request);
   }
 
@@ -102,7 +109,14 @@ export class JudgedGroup {
   async resync(node: SimulatedNode): Promise<void> {
     const { key, epoch, retained } = this.committedAt(node);
     for (const replica of retained?.replicas ?? []) {
-      const command = { type: 'group.releaseReplica', key, epoch, replica, by: 'operator', wallMs: 0 } as const;
+      const command = {
+        type: 'group.releaseReplica',
+        key,
+        epoch,
+        replica,
+        by: 'operator',
+        wallMs: 0,
+      } as const;
       await order(this.#tier.world, node, { type: 'propose', command });
     }
   }

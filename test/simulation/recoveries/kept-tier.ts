@@ -39,7 +39,9 @@ export class KeptTier {
     await this.#letAllReturn();
     await this.#judgeReturn();
     for (const group of groups) await group.resync(this.#node);
-    await this.#scene.until('all servers get back in sync', () => groups.every((group) => group.isWhole(this.#node)));
+    await this.#scene.until('all servers get back in sync', () =>
+      groups.every((group) => group.isWhole(this.#node)),
+    );
     for (const group of groups) this.#demandNewWrites(group);
   }
 
@@ -83,7 +85,8 @@ export class KeptTier {
     }
     if (this.#hasFirewall)
       for (const node of [IN_IDC_A, WITNESS])
-        for (const site of [SITES.a, SITES.b]) this.#returns.push(() => tier.network.cut(node, site, 'steering'));
+        for (const site of [SITES.a, SITES.b])
+          this.#returns.push(() => tier.network.cut(node, site, 'steering'));
     if (!this.#plan.losesPower) return;
     for (const node of this.#oldMajority) this.#stop(node);
     for (const server of this.#serversAt(SITES.a)) {
@@ -135,8 +138,14 @@ export class KeptTier {
   async #answerPage(group: JudgedGroup): Promise<void> {
     const node = this.#node;
     const isCalled = () =>
-      node.loop().alerts().some(({ severity, id }) => severity === 'critical' && id.includes(group.key));
-    await this.#scene.until('a group has one master or a critical alert', () => group.hasOneMaster(node) || isCalled());
+      node
+        .loop()
+        .alerts()
+        .some(({ severity, id }) => severity === 'critical' && id.includes(group.key));
+    await this.#scene.until(
+      'a group has one master or a critical alert',
+      () => group.hasOneMaster(node) || isCalled(),
+    );
     if (!group.hasOneMaster(node)) await group.promoteSurvivor(node);
   }
 
@@ -144,9 +153,13 @@ export class KeptTier {
     const scene = this.#scene;
     const { world, groups } = scene;
     const node = this.#node;
-    await scene.until('the newest tier names the only master', () => this.#promoted.every((group) => group.hasOneMaster(node)));
+    await scene.until('the newest tier names the only master', () =>
+      this.#promoted.every((group) => group.hasOneMaster(node)),
+    );
     await scene.until('a replaced tier stops', () =>
-      this.#oldMajority.every((old) => old.loop().successor() !== null && groups.every((group) => group.namedBy(old) === null)),
+      this.#oldMajority.every(
+        (old) => old.loop().successor() !== null && groups.every((group) => group.namedBy(old) === null),
+      ),
     );
     await world.run(STAYS_MS);
     for (const group of groups) if (!this.#promoted.includes(group)) await this.#takeWaitingGroup(group);
@@ -160,7 +173,11 @@ export class KeptTier {
       this.#demandNewWrites(group);
       const { acknowledged } = group.writers;
       const gone = acknowledged.find(({ id }) => !group.model.servers.some((server) => holds(server, id)));
-      scene.demand('only a person discards acknowledged writes', gone === undefined, `${gone?.id} of ${gone?.tierId} in ${group.key}`);
+      scene.demand(
+        'only a person discards acknowledged writes',
+        gone === undefined,
+        `${gone?.id} of ${gone?.tierId} in ${group.key}`,
+      );
       if (acknowledged.some(({ id }) => !holds(group.masterAt(node), id))) world.count('bothSidesWrote');
     }
   }
@@ -175,6 +192,10 @@ export class KeptTier {
 
   #demandNewWrites(group: JudgedGroup): void {
     const gone = group.writesOf(this.#node).find(({ id }) => !holds(group.masterAt(this.#node), id));
-    this.#scene.demand('no write that the new tier acknowledged is lost', gone === undefined, `${gone?.id} in ${group.key}`);
+    this.#scene.demand(
+      'no write that the new tier acknowledged is lost',
+      gone === undefined,
+      `${gone?.id} in ${group.key}`,
+    );
   }
 }

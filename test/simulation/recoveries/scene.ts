@@ -27,7 +27,10 @@ export const STAYS_MS = 4_000;
 
 function brokersOf({ layouts, onShortage }: RecoveryPlan) {
   const groups = layouts.map((sites, nth) => {
-    const group = must(planOf({ groups: layouts.length, sites }).brokers.groups[nth], 'each layout has a group');
+    const group = must(
+      planOf({ groups: layouts.length, sites }).brokers.groups[nth],
+      'each layout has a group',
+    );
     const policy = new Set(sites).size > 1 ? 'cross-idc' : 'any-one';
     return { ...group, policy, onShortage, persistence: 'aof' } as const;
   });
@@ -76,7 +79,12 @@ export class Scene {
     const node = world.node(SURVIVOR);
     await order(world, node, { type: 'propose', command: { type: 'tier.raiseLevel', level: FEATURE_LEVEL } });
     for (const { model, writers } of groups) {
-      await order(world, node, { type: 'addGroup', declaration: model.declaration, planOnly: false, by: 'operator' });
+      await order(world, node, {
+        type: 'addGroup',
+        declaration: model.declaration,
+        planOnly: false,
+        by: 'operator',
+      });
       writers.keepWriting();
     }
     if (this.#plan.keepsPeerSecret) keepDialling(world);
@@ -101,13 +109,18 @@ export class Scene {
 
   #describe(): string {
     const servers = this.groups.flatMap(({ model }) =>
-      [...model.byReplica].map(([id, { process }]) => `${id} follows ${process?.link.master?.port ?? 'nobody'}`),
+      [...model.byReplica].map(
+        ([id, { process }]) => `${id} follows ${process?.link.master?.port ?? 'nobody'}`,
+      ),
     );
     const nodes = this.world.nodes
       .filter(({ isRunning }) => isRunning)
       .map((node) => {
         const named = this.groups.map((group) => group.namedBy(node) ?? 'none');
-        const alerts = node.loop().alerts().map(({ id }) => id);
+        const alerts = node
+          .loop()
+          .alerts()
+          .map(({ id }) => id);
         return `${node.name} of ${node.directory.tierId} names ${named.join(' and ')} (${alerts.join(' ')})`;
       });
     return [...servers, ...nodes].join(', ');

@@ -46,7 +46,8 @@ function noteStranger(
   const before = findReplica(group, command.replica);
   if (before === null) return refuseUnknownReplica(group, command.replica, 'replica');
   const { stranger: _former, isOfSuccessor: _wasOfSuccessor, ...declared } = before;
-  const after = stranger === null ? declared : { ...declared, stranger, ...(isOfSuccessor && { isOfSuccessor }) };
+  const after =
+    stranger === null ? declared : { ...declared, stranger, ...(isOfSuccessor && { isOfSuccessor }) };
   store.groups.set(key, { ...group, replicas: group.replicas.map((one) => (one === before ? after : one)) });
   if (taken !== undefined)
     addChange(store, { scope: { kind: 'group', group: key }, change: 'groupSet', ...taken });
@@ -55,5 +56,7 @@ function noteStranger(
 
 export const UNKNOWN_SERVER_COMMANDS = [
   groupCommandRule(noteUnknownServerSchema, noteStranger, 'routes', {
- command: IDENTITY_LEVEL, fields: { isOfSuccessor: RESUME_LEVEL } }),
+    command: IDENTITY_LEVEL,
+    fields: { isOfSuccessor: RESUME_LEVEL },
+  }),
 ] as const;

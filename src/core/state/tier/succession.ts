@@ -70,12 +70,19 @@ const resumeSchema = z.strictObject({
 });
 
 export const refuseOtherSuccessor = ({ id }: TierRank, namedId: string) =>
-  refused('invalidRequest', `Nothing was changed: this tier has stopped for tier ${id}, not for ${namedId}.`, {
-    field: 'successor',
-  });
+  refused(
+    'invalidRequest',
+    `Nothing was changed: this tier has stopped for tier ${id}, not for ${namedId}.`,
+    {
+      field: 'successor',
+    },
+  );
 
 /** It is accepted without a committed successor too, because a node may have stopped before it could commit that. */
-function resume(store: MutableMetadata, { successorId, by, wallMs }: Replicated<typeof resumeSchema>): Result<null> {
+function resume(
+  store: MutableMetadata,
+  { successorId, by, wallMs }: Replicated<typeof resumeSchema>,
+): Result<null> {
   const { successor } = store;
   if (successor !== null && successor.rank.id !== successorId)
     return refuseOtherSuccessor(successor.rank, successorId);

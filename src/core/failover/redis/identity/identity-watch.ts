@@ -278,6 +278,12 @@ function noteStranger(
   const lacksSuccessor = isOfSuccessor && replica.isOfSuccessor === undefined;
   if ((isNoted && !lacksSuccessor) || now.monotonicMs < watch.proposeDueMs) return;
   watch.proposeDueMs = now.monotonicMs + PROPOSE_AGAIN_MS;
-  const command = { type: 'group.noteStranger', key: group.key, replica: replica.id, stranger, ...(isOfSuccessor && { isOfSuccessor }) } as const;
+  const command = {
+    type: 'group.noteStranger',
+    key: group.key,
+    replica: replica.id,
+    stranger,
+    ...(isOfSuccessor && { isOfSuccessor }),
+  } as const;
   context.emit({ kind: 'propose', command, requester: null });
 }
