@@ -5,7 +5,7 @@
 
 import { type Alert, isTrouble, mostSevere } from '../core/alerts/board.ts';
 import { entryOf } from '../core/alerts/catalogue.ts';
-import { lostIdcsIn } from '../core/alerts/consequences.ts';
+import { followsCutLine, lostIdcsIn } from '../core/alerts/consequences.ts';
 import { isOutage } from '../core/alerts/outages.ts';
 import { impactOf } from '../core/alerts/page-text.ts';
 import { ALERT_CODES } from '../core/alerts/released.ts';
@@ -59,6 +59,7 @@ function* setAlerts(
   measures.clear('pollux_alert');
   measures.clear('pollux_alert_cause');
   measures.clear('pollux_alert_lost_idc');
+  measures.clear('pollux_alert_cut_line');
   const idcByAlertId = new Map([...lostIdcsIn(alerts)].map(([idc, { id }]) => [id, idc]));
   for (const alert of mostSevere(alerts, LIMITS.alertsListed)) {
     const { name, severity, subject, backlogCause: cause } = alert;
@@ -95,6 +96,8 @@ function* setAlerts(
         { name, severity, subject: kind, node, ...place, server, lost_idc: lostIdc },
         1,
       );
+    if (severity === 'critical' && followsCutLine(alert))
+      measures.set('pollux_alert_cut_line', { name, ...place }, 1);
     // The cause changes while the alert lasts. As a label of `pollux_alert`, it would restart the `for` of a rule.
     if (cause !== undefined)
       measures.set(

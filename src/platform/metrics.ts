@@ -236,6 +236,11 @@ export const METRICS = {
     help: '1 for the alert idcLost and for each alert that follows from it, on every node.',
     labels: ['name', 'severity', 'subject', 'node', 'group', 'broker_set', 'server', 'lost_idc'],
   },
+  pollux_alert_cut_line: {
+    kind: 'gauge',
+    help: '1 for each critical alert that follows from the alert idcsPartitioned, on every node.',
+    labels: ['name', 'group', 'broker_set'],
+  },
   pollux_alert_info: {
     kind: 'gauge',
     help: '1 for each name of an active critical alert, with the texts that the shipped rules put into a page.',

@@ -426,8 +426,13 @@ describe('node metrics', () => {
     const lost = alertOf('idcLost', aboutIdc(siteName('idc-b')));
     const consequences = node.alertRows.map((alert) => ({ ...alert, causedBy: lost.id }));
     const stalled = alertOf('nodeStalled', { kind: 'node', node: node.status().node });
-    node.alertRows = [lost, stalled, ...consequences, { ...gone, backlogCause: 'noReader' }];
+    const blocked = {
+      ...alertOf('shortage', aboutGroup(keyOf('cut'))),
+      causedBy: 'idcsPartitioned/idc/idc-a',
+    };
+    node.alertRows = [lost, stalled, blocked, ...consequences, { ...gone, backlogCause: 'noReader' }];
     const shown = await page();
+    assert.ok(shown.includes('pollux_alert_cut_line{name="shortage",group="default/cut",broker_set=""} 1'));
     assert.match(shown.join('\n'), /^pollux_alert_lost_idc\{name="held",.*lost_idc="idc-b"\} 1$/m);
     assert.deepEqual(
       shown.filter((line) => line.startsWith('pollux_alert_cause')),

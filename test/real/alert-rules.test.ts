@@ -250,6 +250,32 @@ test('of the critical rules, only those about another failure lack the label by 
   });
 });
 
+test('a cut line fires one critical rule, and a group with another failure fires its own', () => {
+  const critical = 'job="pollux",severity="critical"';
+  const input = [
+    `pollux_alert{${critical},name="idcsPartitioned",subject="idc"}`,
+    `pollux_alert{${critical},name="shortage",subject="group",group="default/short"}`,
+    'pollux_alert_cut_line{job="pollux",name="shortage",group="default/short"}',
+    'pollux_alert_cut_line{job="pollux",name="shortage",broker_set="C/blocked"}',
+    'pollux_broker_set_blocked{job="pollux",broker_set="C/blocked"}',
+    'pollux_group_blocked{job="pollux",group="default/short"}',
+    'pollux_group_blocked{job="pollux",group="default/full"}',
+  ];
+  const firing = [
+    '{alertname="PolluxCriticalAlert", name="idcsPartitioned"}',
+    '{alertname="PolluxWritesBlocked", group="default/full"}',
+  ];
+  const check = {
+    expr: 'count by (alertname, name, group) (ALERTS{alertstate="firing"})',
+    eval_time: `${HELD_MINUTES}m`,
+    exp_samples: firing.map((labels) => ({ labels, value: 1 })),
+  };
+  passesPromtool('alerts.yml', {
+    input_series: input.map((series) => ({ series, values: `1x${HELD_MINUTES}` })),
+    promql_expr_test: [check],
+  });
+});
+
 test('each group and broker set that takes no writes fires a critical rule with its name', async () => {
   await operate(ground, 'stop-automatic --group stopped --reason test');
   await Promise.all([fillMaster('full'), loseFixedMaster('fixed'), blockBrokerSet('blocked')]);

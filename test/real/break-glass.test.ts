@@ -133,7 +133,10 @@ function highestOf(answer: string): string {
 test('a fenced group is brought up by hand with pollux gone, and given back to pollux', async (t) => {
   const pager = await startManualPager('docs/guides/break-glass.md');
   t.after(pager.close);
-  const ground = await prepareGround({ layout: [{ group: GROUP, sites: ['idc-a', 'idc-a', 'idc-b'] }], tier: pager.tier });
+  const ground = await prepareGround({
+    layout: [{ group: GROUP, sites: ['idc-a', 'idc-a', 'idc-b'] }],
+    tier: pager.tier,
+  });
   try {
     const servers = ground.groups[0]?.servers ?? [];
     const of = (address: string): GroundServer => {

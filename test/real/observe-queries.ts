@@ -115,7 +115,9 @@ export function seriesOf(page: string): Series[] {
 }
 
 /** These metrics have a series only while an alert is up. These stand for all that the catalogue allows. */
-const seriesOfAlerts = (metric: 'pollux_alert' | 'pollux_alert_lost_idc'): Series[] =>
+const seriesOfAlerts = (
+  metric: 'pollux_alert' | 'pollux_alert_lost_idc' | 'pollux_alert_cut_line',
+): Series[] =>
   Object.entries<AlertEntry>(ALERTS).flatMap(([name, { severity, subjects }]) =>
     subjects.map((subject) => ({
       name: metric,
@@ -145,6 +147,7 @@ const seriesOfOwners = (): Series[] => [
 export const seriesOfCatalogue = (): Series[] => [
   ...seriesOfAlerts('pollux_alert'),
   ...seriesOfAlerts('pollux_alert_lost_idc'),
+  ...seriesOfAlerts('pollux_alert_cut_line'),
   ...seriesOfOwners(),
   // Only a real RocketMQ broker reports its disk. `interop/governance` reads this series from one.
   { name: 'pollux_master_disk_used_ratio', labels: new Map([['group', '']]) },

@@ -25,6 +25,7 @@ groups:
             `pollux alerts` says what each stopped group needs.
 
       # The next four rules leave out the outages that a lost IDC has caused. PolluxCriticalAlert reports those, with `lost_idc`.
+      # No rule fires for an outage that a cut line has caused: PolluxCriticalAlert fires once, for `idcsPartitioned`.
       - alert: PolluxGroupWithoutMaster
         expr: >-
           (min by (job, group) (pollux_group_active and on (job, instance) pollux_node_current == 1)
@@ -41,6 +42,7 @@ groups:
           (max by (job, group) (pollux_group_blocked and on (job, instance) pollux_node_current == 1)
           or max by (job, group) (pollux_group_blocked)) == 1
           unless on (job, group) pollux_alert_lost_idc{severity="critical"}
+          unless on (job, group) pollux_alert_cut_line
         for: 30s
         labels: { severity: critical }
         annotations:
@@ -67,6 +69,7 @@ groups:
           (max by (job, broker_set) (pollux_broker_set_blocked and on (job, instance) pollux_node_current == 1)
           or max by (job, broker_set) (pollux_broker_set_blocked)) == 1
           unless on (job, broker_set) pollux_alert_lost_idc{severity="critical"}
+          unless on (job, broker_set) pollux_alert_cut_line
         for: 30s
         labels: { severity: critical }
         annotations:
@@ -83,6 +86,7 @@ groups:
           (pollux_alert_lost_idc{severity="critical", subject!~"node|application", name!="idcLost"}
           or on (job, name, group, broker_set, server)
           pollux_alert{severity="critical", subject!~"node|application", name!="idcLost"})
+          unless on (job, name, group, broker_set) pollux_alert_cut_line
         for: 30s
         labels: { severity: critical }
         annotations:

@@ -3,10 +3,11 @@
  * stays raised under its own name, and gets the field `causedBy`. An alert with that field is shown beneath its cause,
  * and is not sent to the operators' pager.
  */
-import { IDC_TIMES, PAGE_TIMES } from './paging-times.ts';
+
 import type { SiteName } from '../primitives/identifiers.ts';
 import { type Alert, isNamed } from './board.ts';
 import type { AlertName } from './catalogue.ts';
+import { IDC_TIMES, PAGE_TIMES } from './paging-times.ts';
 
 /** The alerts that a group or a broker set can get merely because some of its servers are gone. */
 const OF_GROUPS: readonly AlertName[] = [
@@ -51,10 +52,15 @@ const OF_SPLIT_GROUPS: readonly AlertName[] = [
 /** The alerts about a slave whose master is beyond a cut line. */
 const OF_CUT_LINKS: readonly AlertName[] = ['silentLink', 'linkDown', 'upstreamUnreachable', 'lagging'];
 
-export const mayFollowCutLine = (alert: Alert): boolean => isNamed(alert, ...OF_SPLIT_GROUPS, ...OF_CUT_LINKS);
+export const mayFollowCutLine = (alert: Alert): boolean =>
+  isNamed(alert, ...OF_SPLIT_GROUPS, ...OF_CUT_LINKS);
+
+export const followsCutLine = ({ causedBy }: Alert): boolean =>
+  causedBy?.startsWith('idcsPartitioned/') === true;
 
 /** Whether other alerts can be listed beneath this one. */
-export const hasConsequences = (alert: Pick<Alert, 'name'>): boolean => isNamed(alert, 'idcLost', 'idcsPartitioned');
+export const hasConsequences = (alert: Pick<Alert, 'name'>): boolean =>
+  isNamed(alert, 'idcLost', 'idcsPartitioned');
 
 /** How long the page about such an alert is delayed, so that its text names the groups that have stopped. */
 export const pageDelayMsOf = (cause: Pick<Alert, 'name'>): number =>

@@ -32,8 +32,15 @@ export const OUTAGE_TIMES = {
   graceMs: NOTICED_MS,
   /** Refusals are an outage once the measurements show them for this time. It is longer than a planned move closes a master. */
   refusingMs: PROMISED.outageMs - NOTICED_MS,
-  /** Refusals have ended when the master has accepted requests, and has refused none for this time. */
-  refusalsEndMs: PROMISED.clearedWithinMs - 2 * NOTICED_MS,
+  /**
+   * How long a Redis master has to leave probe writes unanswered. This is only two probes in a row: each takes its whole
+   * timeout, so a third would delay the alert beyond the promise.
+   */
+  holdingMs: (PROMISED.outageMs - NOTICED_MS) / 2,
+  /** Late slaves count as missing once they have kept the master waiting this long. A burst drains sooner. */
+  laggingMs: PROMISED.outageMs - 2 * NOTICED_MS,
+  /** A running RocketMQ broker takes up to this long to register at name servers that were added to its `namesrvAddr`. */
+  firstRegistrationMs: 180_000,
   /**
    * A broker set's outage is over when no obstacle to writes was seen for this time. One obstacle often follows another,
    * and the second shows only in the next heartbeats.
@@ -44,6 +51,18 @@ export const OUTAGE_TIMES = {
    * of cause, as when a failover ends and the new master lacks a slave.
    */
   longestBreakMs: PROMISED.clearedWithinMs / 2,
+} as const;
+
+/** Which of a master's refusals belong together. */
+export const REFUSAL_TIMES = {
+  /** A streak of refusals has ended when the master has accepted requests, and has refused none for this time. */
+  streakEndsMs: PROMISED.clearedWithinMs - 2 * NOTICED_MS,
+  /** Refusals within this time are one occasion, so that a burst is no trickle. */
+  occasionMs: OUTAGE_TIMES.refusingMs / 2,
+  /** A pause of this length may only mean that the refused client is rare. */
+  rareClientMs: 60_000,
+  /** Refusals that are further apart than this have nothing to do with each other. */
+  unrelatedMs: 900_000,
 } as const;
 
 /** When the failure of an IDC, or of the line between the IDCs, is raised, and which alerts follow from it. */
@@ -101,6 +120,8 @@ export const STANDBY_TIMES = {
   withoutMajorityMs: PROMISED.outageMs,
   /** A node pages for a critical alert that the leader has not queued after this time. */
   unqueuedMs: LONGEST_HOLD_MS + CONFIRMED_MS,
+  /** A stopping node of a replaced tier waits this long for the silence of a node that was stopped just before it. */
+  othersStoppedMs: NOTICED_MS,
   /** A node that has just caught up cannot know why the leader withholds an alert, and trusts it for this time. */
   caughtUpMs: PAGE_TIMES.recoveryMs.paged,
 } as const;

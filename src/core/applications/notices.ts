@@ -1,9 +1,11 @@
 /** Compares the raised alerts with what the webhooks have been told, and finds each webhook's next call. */
-import { hasConsequences } from '../alerts/consequences.ts';
-import { PAGE_TIMES } from '../alerts/paging-times.ts';
+
 import { type Alert, isCritical } from '../alerts/board.ts';
 import { entryOf, RECHECK_MS } from '../alerts/catalogue.ts';
+import { hasConsequences } from '../alerts/consequences.ts';
 import { pageText } from '../alerts/page-text.ts';
+import { PAGE_TIMES } from '../alerts/paging-times.ts';
+import { abridged } from '../primitives/bounded-text.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { groupBy, sortedBy } from '../primitives/lists.ts';
 import type { Result } from '../primitives/refusal.ts';
@@ -13,7 +15,6 @@ import { NOTIFICATION_LIMITS, type Notice, type NoticedAlert } from '../state/ap
 import type { MetadataState } from '../state/state.ts';
 import { ownerOfAlerts, silenceOfAlerts } from './alert-owners.ts';
 import { consequenceLines, OperatorPages } from './operator-pages.ts';
-import { abridged } from '../primitives/bounded-text.ts';
 
 type State = Pick<MetadataState, 'applications' | 'silences' | 'notices'>;
 

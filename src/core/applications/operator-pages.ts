@@ -1,8 +1,14 @@
 /** Decides when an alert is sent to the operators' webhook, so that one failure pages the operators only once. */
-import { PAGE_TIMES, PROMISED } from '../alerts/paging-times.ts';
+
 import { type Alert, isCritical, isNamed, isTrouble, mostSevere } from '../alerts/board.ts';
 import { type AlertName, entryOf } from '../alerts/catalogue.ts';
-import { hasConsequences, mayFollowCutLine, mayFollowLostIdc, pageDelayMsOf } from '../alerts/consequences.ts';
+import {
+  hasConsequences,
+  mayFollowCutLine,
+  mayFollowLostIdc,
+  pageDelayMsOf,
+} from '../alerts/consequences.ts';
+import { PAGE_TIMES, PROMISED } from '../alerts/paging-times.ts';
 import { firstNames, groupBy } from '../primitives/lists.ts';
 
 const SUBJECTS_NAMED = 3;
@@ -46,8 +52,7 @@ export class OperatorPages {
     this.#standingIn = new Set(recovering.flatMap(({ id }) => this.#caused.get(id)?.causedBy ?? []));
     return new Set(
       alerts.filter(
-        (alert) =>
-          Math.max(0, wallMs - alert.sinceWallMs) >= waitMsOf(alert, doubts) && !isRecovering(alert),
+        (alert) => Math.max(0, wallMs - alert.sinceWallMs) >= waitMsOf(alert, doubts) && !isRecovering(alert),
       ),
     );
   }

@@ -21,18 +21,21 @@ const OWN_PAGE_LIMITS = {
 /** A tier with this many voters has replaced the nodes that a recovery has left behind. */
 const WHOLE_TIER = 3;
 
+/** A node makes the ids and texts of its own pages, and no limit of the replicated queue may make its file unreadable. */
+const keptNoticeSchema = noticeSchema.extend({ id: z.string(), message: z.string() });
+
 const ownPageSchema = z.object({
   /**
    * - `ofNode`: the node lacks a majority, or its tier is replaced.
    * - `unqueued`: the leader fails to queue the alert.
    * - `reopened`: the node has resolved an alert that the queue has open.
    * - `leftOpen`: nobody else will resolve the page.
-   * - `guessed`: another node may have left the page open.
+   * - `guessed`: the page may be open, but nothing shows that the receiver ever got it.
    */
   kind: z.enum(['ofNode', 'unqueued', 'reopened', 'leftOpen', 'guessed']),
   /** PagerDuty's key of an incident includes the id of the tier that has opened it. */
   tierId: z.string().nullable(),
-  notice: noticeSchema,
+  notice: keptNoticeSchema,
 });
 export type OwnPage = Replicated<typeof ownPageSchema>;
 
@@ -43,7 +46,7 @@ export const pageRecordSchema = z.object({
   /** `sinceIndex` changes when a node is replaced. */
   voters: z.array(z.object({ name: z.string(), sinceIndex: z.number() })),
   /** The alerts of the replicated queue that are open at the receiver. */
-  queued: z.array(noticeSchema),
+  queued: z.array(keptNoticeSchema),
   /** The ids of the alerts that this node has resolved since then. */
   resolved: z.array(z.string()),
 });
@@ -126,7 +129,12 @@ export class OwnPages {
   }
 
   /** Sends only the call that resolves the notice. */
-  resolveOnly(kind: 'leftOpen' | 'guessed', tierId: string | null, notice: NoticedAlert & { id: string }, wallMs: number): void {
+  resolveOnly(
+    kind: 'leftOpen' | 'guessed',
+    tierId: string | null,
+    notice: NoticedAlert & { id: string },
+    wallMs: number,
+  ): void {
     this.#put({ kind, tierId, notice: { ...notice, raised: null, cleared: { ...UNQUEUED, wallMs } } });
   }
 
@@ -176,9 +184,13 @@ export class OwnPages {
     if (this.#tierId === tierId) this.#followVoters(state, voters, wallMs);
     else if (this.#tierId !== null) this.#followRecovery(state, self, wallMs);
     const open = queuedNotices(state);
-    for (const notice of [...this.#resolved].flatMap((pageId) => open.get(pageId) ?? []))
-      if (notice.raised === null) this.open('reopened', tierId, `${notice.id} ${wallMs}`, notice);
-    this.#resolved.clear();
+    for (const pageId of this.#resolved) {
+      const notice = open.get(pageId);
+      // The receiver may already have a call that the queue has not recorded yet.
+      if (notice !== undefined && notice.raised !== null) continue;
+      this.#resolved.delete(pageId);
+      if (notice !== undefined) this.open('reopened', tierId, `${notice.id} ${wallMs}`, notice);
+    }
     const delivered = [...notices.values()].filter(
       ({ application, raised }) => application === OPERATORS && raised === null,
     );

@@ -3,15 +3,25 @@
  * queue of calls and its copy of the alerts, so it needs no request from a leader that may be unable to send one.
  * Several nodes may make the same call. The copies have the same ids, by which a receiver recognises them.
  */
-import { STANDBY_TIMES } from '../alerts/paging-times.ts';
+
 import { type Alert, isCritical, isNamed } from '../alerts/board.ts';
 import { pageText } from '../alerts/page-text.ts';
+import { STANDBY_TIMES } from '../alerts/paging-times.ts';
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import type { MetadataState } from '../state/state.ts';
 import { callKey, isPage, nextCalls, noticed, OPERATORS, type WebhookCall } from './notices.ts';
-import { isolationPageId, type OwnPage, OwnPages, type PageRecord, type PagingState, queuedNotices, REPLACEMENT_PAGE_ID, tierPage } from './own-pages.ts';
 import { OperatorPages } from './operator-pages.ts';
+import {
+  isolationPageId,
+  type OwnPage,
+  OwnPages,
+  type PageRecord,
+  type PagingState,
+  queuedNotices,
+  REPLACEMENT_PAGE_ID,
+  tierPage,
+} from './own-pages.ts';
 
 /** The most pages about unqueued alerts that a node keeps open. */
 const MOST_UNQUEUED_PAGES = 20;
@@ -61,7 +71,7 @@ export class StandbyPager {
   #hasTakenOver = false;
   #currentSinceMs = Infinity;
   #withoutMajoritySinceMs = Infinity;
-  #isStopping = false;
+  #stoppingSinceMs: number | null = null;
 
   /** `saved` is the last {@link record} of this node's previous process. */
   constructor(saved: PageRecord | null) {
@@ -104,7 +114,11 @@ export class StandbyPager {
       if (state.notices.has(notice.id)) {
         this.#hasTakenOver = true;
         if (event === 'raised') this.#own.deliveredQueued(notice);
-      } else if (event === 'raised' && !this.#hasPage(notice.alertId) && !queuedNotices(state).has(notice.alertId)) {
+      } else if (
+        event === 'raised' &&
+        !this.#hasPage(notice.alertId) &&
+        !queuedNotices(state).has(notice.alertId)
+      ) {
         // Another node has cleared the alert while this copy was under way, and the copy may have reopened the incident.
         this.#own.resolveOnly('leftOpen', call.tierId ?? state.tierId, notice, wallMs);
       }
@@ -113,12 +127,16 @@ export class StandbyPager {
 
   /**
    * Called before the node's process ends. The last node of a replaced tier resolves that tier's page, because it is not
-   * meant to run again. Returns whether that call is waiting.
+   * meant to run again. Returns whether the process should wait, and ask again.
    */
-  stop(view: StandbyView, { wallMs }: Instant): boolean {
-    this.#isStopping = true;
-    const page = this.#own.list().find(({ kind, notice }) => kind === 'ofNode' && isNamed(notice, 'tierReplaced'));
-    if (page === undefined || heardNodes(view).length > 1) return false;
+  stop(view: StandbyView, { monotonicMs, wallMs }: Instant): boolean {
+    this.#stoppingSinceMs ??= monotonicMs;
+    const page = this.#own
+      .list()
+      .find(({ kind, notice }) => kind === 'ofNode' && isNamed(notice, 'tierReplaced'));
+    if (page === undefined) return false;
+    if (heardNodes(view).length > 1)
+      return monotonicMs - this.#stoppingSinceMs < STANDBY_TIMES.othersStoppedMs;
     this.#own.resolve(page, wallMs);
     return true;
   }
@@ -134,7 +152,7 @@ export class StandbyPager {
   /** The nodes of a replaced tier resolve its pages, because its successor does not know them, and open one together. */
   #pageForReplacement(message: string, { state }: StandbyView, { wallMs }: Instant): void {
     this.#own.endTier(({ notice }) => !isNamed(notice, 'tierReplaced'), wallMs);
-    if (this.#isStopping || this.#hasOpenPage('tierReplaced')) return;
+    if (this.#stoppingSinceMs !== null || this.#hasOpenPage('tierReplaced')) return;
     const page = tierPage(REPLACEMENT_PAGE_ID, message, wallMs);
     this.#own.open('ofNode', state.tierId, `${page.alertId} ${wallMs}`, page);
   }
@@ -147,7 +165,11 @@ export class StandbyPager {
     if (forMs < STANDBY_TIMES.withoutMajorityMs || this.#hasOpenPage('noMajority')) return;
     // A stalled node does not know whom it hears.
     const [first = view.nodes.self] = isNamed(isolation, 'nodeStalled') ? [] : heardNodes(view).sort();
-    const page = tierPage(isolationPageId(first), pageText(isolation, undefined), Math.round(now.wallMs - forMs));
+    const page = tierPage(
+      isolationPageId(first),
+      pageText(isolation, undefined),
+      Math.round(now.wallMs - forMs),
+    );
     // Nodes that lose the majority together have the same log. A later loss has a longer one, and is not taken for a copy.
     this.#own.open('ofNode', view.state.tierId, `${page.alertId} ${view.lastIndex}`, page);
   }
@@ -159,7 +181,10 @@ export class StandbyPager {
       const { alertId, raised } = page.notice;
       switch (page.kind) {
         case 'ofNode':
-          this.#own.resolve(page, now.wallMs);
+          // A node that was cut off from the receiver too must not wake anybody when it returns.
+          if (raised === null) this.#own.resolve(page, now.wallMs);
+          else if (view.isChat) this.#own.forget(page);
+          else this.#own.resolveOnly('guessed', page.tierId, page.notice, now.wallMs);
           break;
         case 'unqueued':
           if (queued.has(alertId)) this.#own.forget(page);
@@ -200,10 +225,17 @@ export class StandbyPager {
     this.#unqueuedMs = new Map(unqueued.map(({ id }) => [id, this.#unqueuedMs.get(id) ?? monotonicMs]));
     if (!this.#isCaughtUp(now)) return;
     const waitMs = STANDBY_TIMES.unqueuedMs + turnMsOf(view);
-    const overdue = unqueued.filter(({ id }) => monotonicMs - (this.#unqueuedMs.get(id) ?? monotonicMs) >= waitMs);
+    const overdue = unqueued.filter(
+      ({ id }) => monotonicMs - (this.#unqueuedMs.get(id) ?? monotonicMs) >= waitMs,
+    );
     const room = MOST_UNQUEUED_PAGES - this.#own.list().filter(({ kind }) => kind === 'unqueued').length;
     for (const alert of overdue.slice(0, Math.max(0, room)))
-      this.#own.open('unqueued', view.state.tierId, `${alert.id} ${alert.sinceWallMs}`, noticed(OPERATORS, alert));
+      this.#own.open(
+        'unqueued',
+        view.state.tierId,
+        `${alert.id} ${alert.sinceWallMs}`,
+        noticed(OPERATORS, alert),
+      );
   }
 
   /** The calls of the replicated queue, if this node follows and the first of them has waited beyond its turn. */

@@ -5,6 +5,7 @@
  * Every delay is a lower bound: an offset is compared with one that the master had certainly reached earlier.
  */
 
+import { OUTAGE_TIMES } from '../alerts/paging-times.ts';
 import type { ReplicaId } from '../primitives/identifiers.ts';
 import { pauseMs } from '../primitives/instant.ts';
 import type { ServerReport } from './evidence.ts';
@@ -13,8 +14,6 @@ import type { OffsetSample } from './write-rates.ts';
 
 /** An acknowledgement is late after this time. Unless a client sends `WAIT`, a slave acknowledges only once a second. */
 export const ACKNOWLEDGED_WITHIN_MS = 2_000;
-/** Late slaves count as missing once they have kept the master waiting this long. A burst drains sooner. */
-const LAGGING_AFTER_MS = 6_000;
 /** Lagging ends after this time without a late acknowledgement, so that a slave which catches up briefly pages only once. */
 const RECOVERED_AFTER_MS = 2 * ACKNOWLEDGED_WITHIN_MS;
 /** The most waiting time that one sample adds. Two late samples that are far apart may show two separate bursts. */
@@ -137,7 +136,7 @@ export class AcknowledgementWatch {
   #noteRemovals({ master: { answeredMs }, slaves }: GroupSample): void {
     const removed = slaves.filter(({ id, isMember }) => !isMember && this.#awaited.includes(id));
     this.#awaited = this.#awaited.filter((id) => !removed.some((slave) => slave.id === id));
-    for (const { id } of this.#waitedMs >= LAGGING_AFTER_MS / 2 ? removed : []) {
+    for (const { id } of this.#waitedMs >= OUTAGE_TIMES.laggingMs / 2 ? removed : []) {
       const removals = (this.#probations.get(id)?.removals ?? 0) + 1;
       this.#probations.set(id, { removals, keepsUpSinceMs: answeredMs, outsideMs: answeredMs });
     }
@@ -146,7 +145,7 @@ export class AcknowledgementWatch {
 
   #noteWaiting({ master, slaves, removeAfterMs }: GroupSample): void {
     const passedMs = master.answeredMs - this.#sampledMs;
-    const limitMs = Math.max(LAGGING_AFTER_MS, removeAfterMs);
+    const limitMs = Math.max(OUTAGE_TIMES.laggingMs, removeAfterMs);
     const awaited = slaves.filter(
       ({ id, isMember }) => this.verdict === 'late' && isMember && this.isLate(id),
     );

@@ -7,9 +7,9 @@ export class MasterProgress {
   /** Offsets and counters can be compared only within one epoch. */
   readonly epoch: number;
   readonly acknowledgements = new AcknowledgementWatch();
-  readonly outOfMemory = new RefusalStreak();
-  readonly otherRefusals = new RefusalStreak();
-  readonly rejectedConnections = new RefusalStreak();
+  readonly outOfMemory = new RefusalStreak({ acceptsDeletions: true });
+  readonly otherRefusals = new RefusalStreak({ acceptsDeletions: false });
+  readonly rejectedConnections = new RefusalStreak({ acceptsDeletions: false });
   sampledMs = Number.NEGATIVE_INFINITY;
   /** The master's offset at `sampledMs`. */
   offset = 0n;

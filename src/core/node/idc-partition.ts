@@ -4,15 +4,15 @@
  * for its clients. Followers time the partition too, because it usually moves the leadership. The alerts of
  * the groups that the cut stops are marked as its consequences.
  */
-import { causeOf, mayFollowCutLine } from '../alerts/consequences.ts';
-import { isOutage } from '../alerts/outages.ts';
-import { ReportedOutages } from '../alerts/reported-outages.ts';
-import { must } from '../primitives/assert.ts';
-import { groupsSentence, waitsForIdc, wayOutSentences } from './stopped-groups.ts';
-import { IDC_TIMES, PAGING_TICK_MS } from '../alerts/paging-times.ts';
+
 import { type Alert, type AlertFinding, isCritical, isNamed } from '../alerts/board.ts';
+import { causeOf, followsCutLine, mayFollowCutLine } from '../alerts/consequences.ts';
+import { isOutage } from '../alerts/outages.ts';
+import { IDC_TIMES, PAGING_TICK_MS } from '../alerts/paging-times.ts';
+import { ReportedOutages } from '../alerts/reported-outages.ts';
 import { aboutIdc } from '../alerts/subject.ts';
 import type { Context } from '../leader/context.ts';
+import { must } from '../primitives/assert.ts';
 import type { GroupKey, SiteName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { findGroup, findReplica, masterOf } from '../state/queries.ts';
@@ -22,6 +22,7 @@ import type { MetadataState } from '../state/state.ts';
 import type { HealthViews } from './lost-idcs.ts';
 import type { NodeHealth } from './node-health.ts';
 import { type Reach, SERVER_KINDS, type ServerKind, serverReach } from './server-reach.ts';
+import { groupsSentence, waitsForIdc, wayOutSentences } from './stopped-groups.ts';
 
 /** A pair's score rises with each check that finds it cut, and falls with each other. So one stray answer clears nothing. */
 const SCORE = { raises: IDC_TIMES.lineCutMs / PAGING_TICK_MS, clears: 3 } as const;
@@ -41,7 +42,12 @@ type Cut = {
   readonly reported: ReportedOutages;
 };
 
-function partitionMessage(state: MetadataState, [one, other]: Pair, stopped: ReadonlySet<GroupKey>, alerts: readonly Alert[]): string {
+function partitionMessage(
+  state: MetadataState,
+  [one, other]: Pair,
+  stopped: ReadonlySet<GroupKey>,
+  alerts: readonly Alert[],
+): string {
   const { groups, brokerSets } = state;
   const cutOff = (clients: SiteName, masters: SiteName): string[] => {
     const keys = [
@@ -115,7 +121,7 @@ export class IdcPartitionWatch {
     const { group: key, server } = alert.subject;
     if (key === undefined) return undefined;
     // A new leader keeps what its predecessor has found, until it has looked itself.
-    if (!this.#hasPublished) return alert.causedBy?.startsWith('idcsPartitioned/') ? alert.causedBy : undefined;
+    if (!this.#hasPublished) return followsCutLine(alert) ? alert.causedBy : undefined;
     const cut = [...this.#cuts.values()].find(({ split }) => split.has(key));
     if (cut === undefined || (isCritical(alert) && !cut.reported.isReported(key))) return undefined;
     const group = findGroup(this.#context.state(), key);
@@ -151,17 +157,23 @@ export class IdcPartitionWatch {
    * The split groups, and those among them that take no writes. A broker set that waits for the other IDC counts as
    * stopped before it has an alert, because its master may take long to report the missing slave.
    */
-  #groupsAcross(pair: Pair, raised: readonly Alert[], now: Instant): { split: Set<GroupKey>; stopped: Set<GroupKey> } {
+  #groupsAcross(
+    pair: Pair,
+    raised: readonly Alert[],
+    now: Instant,
+  ): { split: Set<GroupKey>; stopped: Set<GroupKey> } {
     const state = this.#context.state();
     const figures = this.#views.figures(now);
     const isSplit = (key: GroupKey): boolean => {
       const group = findGroup(state, key);
       const set = group === null ? findBrokerSetByKey(state, key) : null;
-      const servers = group !== null ? figures.ofGroup(group) : set === null ? [] : figures.ofBrokerSet(set.name);
+      const servers =
+        group !== null ? figures.ofGroup(group) : set === null ? [] : figures.ofBrokerSet(set.name);
       const isOnBothSides = pair.every((idc) => servers.some(({ health }) => health.site === idc));
       return isOnBothSides && servers.every(({ health }) => health.state !== 'down');
     };
-    const keysOf = (alerts: readonly Alert[]): GroupKey[] => alerts.flatMap(({ subject }) => subject.group ?? []);
+    const keysOf = (alerts: readonly Alert[]): GroupKey[] =>
+      alerts.flatMap(({ subject }) => subject.group ?? []);
     const following = raised.filter(mayFollowCutLine);
     const waiting = [...state.brokerSets.values()]
       .filter((set) => pair.some((idc) => waitsForIdc(set, idc)))

@@ -2,11 +2,11 @@
  * Raises `idcLost` when neither a node nor a server of an IDC answers, and marks the other alerts that this loss has
  * caused. The alert only informs operators: the death of each master is still confirmed separately.
  */
-import { groupsSentence, waitsForIdc, wayOutSentences } from './stopped-groups.ts';
-import { IDC_TIMES, PAGING_TICK_MS } from '../alerts/paging-times.ts';
+
 import { type Alert, type AlertFinding, isCritical, isNamed } from '../alerts/board.ts';
 import { causeOf } from '../alerts/consequences.ts';
 import { isOutage } from '../alerts/outages.ts';
+import { IDC_TIMES, PAGING_TICK_MS } from '../alerts/paging-times.ts';
 import { ReportedOutages } from '../alerts/reported-outages.ts';
 import { aboutIdc } from '../alerts/subject.ts';
 import { outageOf } from '../failover/redis/detection/outage.ts';
@@ -24,6 +24,7 @@ import { stateOfIdc } from '../state/site-moves/drill-queries.ts';
 import type { MetadataState } from '../state/state.ts';
 import type { NodeHealth, NodesView } from './node-health.ts';
 import type { GroupFigures, ServerFigures, ServerHealth } from './server-health.ts';
+import { groupsSentence, waitsForIdc, wayOutSentences } from './stopped-groups.ts';
 
 /**
  * The search for lost IDCs (the survey) checks at most this many groups in one tick, because failovers run on the same
@@ -100,7 +101,9 @@ function lossMessage(
     alerts.filter((alert) => isNamed(alert, 'degraded', 'singleCopy')).map(({ subject }) => subject.group),
   );
   const affected = [...loss.affected];
-  const withoutAcknowledgement = affected.filter((key) => !stopped.has(key) && missesFixedWait(state, key, loss.idc));
+  const withoutAcknowledgement = affected.filter(
+    (key) => !stopped.has(key) && missesFixedWait(state, key, loss.idc),
+  );
   const isAllWell = stopped.size + withoutAcknowledgement.length === 0;
   const voters = nodes.filter(({ isLearner }) => !isLearner);
   const isLastMajority = voters.filter(({ state }) => state !== 'silent').length <= majorityOf(voters.length);
@@ -118,6 +121,7 @@ function lossMessage(
     ...consumerWaitSentences(rocketmqMasters(state)),
     ...(isLastMajority ? ['The remaining nodes are the last majority: stop no other node.'] : []),
     'Check the power and the network of the IDC.',
+    ...(withoutAcknowledgement.length > 0 ? ['Until it is back, lower the fixed WAIT counts.'] : []),
     ...wayOutSentences(state, stopped, alerts),
   ].join(' ');
 }

@@ -4,13 +4,17 @@
  * Followers time outages too, so that a change of leader does not delay the alert.
  */
 
-import { OUTAGE_TIMES, PROMISED } from '../alerts/paging-times.ts';
 import { isNamed } from '../alerts/board.ts';
 import { isOutage } from '../alerts/outages.ts';
+import { OUTAGE_TIMES, PROMISED } from '../alerts/paging-times.ts';
 import { aboutGroup } from '../alerts/subject.ts';
 import { outageOf } from '../failover/redis/detection/outage.ts';
 import { progressOf, recordProgress } from '../failover/redis/detection/progress.ts';
-import { fullMasterText, refusingMasterText, trickleText } from '../failover/redis/detection/refusing-master.ts';
+import {
+  fullMasterText,
+  refusingMasterText,
+  trickleText,
+} from '../failover/redis/detection/refusing-master.ts';
 import type { Context } from '../leader/context.ts';
 import { GroupSweep } from '../leader/rules.ts';
 import type { GroupKey } from '../primitives/identifiers.ts';
@@ -75,7 +79,8 @@ export class OutageWatch {
     const refusing = isExplained ? null : refusingMasterText(group, progress);
     const isOut = raised.length > 0 || refusing !== null;
     context.alerts.set('someRequestsRefused', subject, isOut ? null : trickleText(group, progress), now);
-    const isDue = forMs >= PROMISED.outageMs && now.monotonicMs - context.leadingSinceMs >= OUTAGE_TIMES.graceMs;
+    const isDue =
+      forMs >= PROMISED.outageMs && now.monotonicMs - context.leadingSinceMs >= OUTAGE_TIMES.graceMs;
     if (refusing !== null) context.alerts.raise('takesNoWrites', subject, refusing, now);
     else if (isExplained || (message === null && forMs <= PROMISED.outageMs - OUTAGE_TIMES.graceMs))
       context.alerts.clear('takesNoWrites', subject);

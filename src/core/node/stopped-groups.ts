@@ -33,7 +33,8 @@ function wayOutOf(state: MetadataState, key: GroupKey, alerts: readonly Alert[])
   const has = (...names: string[]): boolean => alerts.some(({ name }) => names.includes(name));
   const group = findGroup(state, key);
   const set = findBrokerSetByKey(state, key);
-  if (has('automaticStopped')) return { purpose: 'To find the pause of failovers', command: commandLine('automation list') };
+  if (has('automaticStopped'))
+    return { purpose: 'To find the pause of failovers', command: commandLine('automation list') };
   const lacksMaster = has('unprovable', 'masterless', 'coolingDown');
   const fewerCopies = 'To accept writes with fewer copies';
   const degrade = { 'on-shortage': 'degrade' };
@@ -46,17 +47,28 @@ function wayOutOf(state: MetadataState, key: GroupKey, alerts: readonly Alert[])
       return { purpose: fewerCopies, command: commandFor(group, 'group set', degrade) };
   }
   if (set === null) return null;
-  if (lacksMaster) return { purpose: 'To choose a master', command: commandLine('broker-set show', [set.name]) };
-  return set.onShortage === 'block' ? { purpose: fewerCopies, command: commandLine('broker-set set', [set.name], degrade) } : null;
+  if (lacksMaster)
+    return { purpose: 'To choose a master', command: commandLine('broker-set show', [set.name]) };
+  return set.onShortage === 'block'
+    ? { purpose: fewerCopies, command: commandLine('broker-set set', [set.name], degrade) }
+    : null;
 }
 
 /** Names one command for each kind of outage among the stopped groups, and where the others are. */
-export function wayOutSentences(state: MetadataState, stopped: ReadonlySet<GroupKey>, alerts: readonly Alert[]): string[] {
+export function wayOutSentences(
+  state: MetadataState,
+  stopped: ReadonlySet<GroupKey>,
+  alerts: readonly Alert[],
+): string[] {
   if (stopped.size === 0) return [];
   const outages = alerts.filter(isOutage);
   const commands = new Map<string, string>();
   for (const key of [...stopped].slice(0, GROUPS_NAMED)) {
-    const wayOut = wayOutOf(state, key, outages.filter(({ subject }) => subject.group === key));
+    const wayOut = wayOutOf(
+      state,
+      key,
+      outages.filter(({ subject }) => subject.group === key),
+    );
     if (wayOut !== null && !commands.has(wayOut.purpose)) commands.set(wayOut.purpose, wayOut.command);
   }
   return [

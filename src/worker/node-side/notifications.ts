@@ -25,7 +25,10 @@ export type NotificationCalls = {
   /** Records that calls were delivered or given up, and returns the next calls that this node is to make. A call whose record fails is repeated. */
   callsDelivered(receiver: string, calls: readonly WebhookCall[]): Promise<readonly WebhookCall[]>;
   /** The calls of the operators' webhook that this node makes in the leader's place. */
-  standbyCalls(receiver: ReceiverTraits): { readonly tierId: string | null; readonly calls: readonly WebhookCall[] };
+  standbyCalls(receiver: ReceiverTraits): {
+    readonly tierId: string | null;
+    readonly calls: readonly WebhookCall[];
+  };
   /** Records such calls, and returns whether the replicated queue has the record too. */
   standbyDelivered(calls: readonly WebhookCall[]): Promise<boolean>;
 };
@@ -42,7 +45,7 @@ export type OperatorAlerts = {
   readonly pageStore?: PageStore;
 };
 
-/** How long a stopping node waits for the receiver to accept its last call. */
+/** How long a stopping node waits for the receiver to accept its last call. The whole stop may take 5 s. */
 const LAST_CALL = { withinMs: 4_000, lookEveryMs: 100 } as const;
 
 /** Returns whether the replicated queue has recorded all these calls as delivered. */

@@ -7,7 +7,13 @@ import type { Application } from '../../core/state/applications/application.ts';
 import type { FeaturePorts } from '../feature.ts';
 import type { WaitingCalls } from '../node-side/notifications.ts';
 import { WEBHOOK_LIMITS } from './limits.ts';
-import { callWebhook, targetOf, tryConnection, type WebhookFailure, type WebhookTarget } from './webhook-call.ts';
+import {
+  callWebhook,
+  targetOf,
+  tryConnection,
+  type WebhookFailure,
+  type WebhookTarget,
+} from './webhook-call.ts';
 
 type Ports = {
   readonly node: Pick<FeaturePorts['node'], 'log'>;
@@ -176,7 +182,11 @@ export class Deliveries {
     const before = this.#failures.get(key);
     if (failure !== null) this.#failed(key, webhook, failure);
     else if (before !== undefined)
-      this.#failures.set(key, { ...before, isUnanswered: false, retryAtMs: this.#nowMs() + PAGE_TIMES.reconnectedMs });
+      this.#failures.set(key, {
+        ...before,
+        isUnanswered: false,
+        retryAtMs: this.#nowMs() + PAGE_TIMES.reconnectedMs,
+      });
   }
 
   #noteCall(key: string, webhook: string): CallHistory {
@@ -202,7 +212,11 @@ export class Deliveries {
     void this.#ports.node.log('warn', { event: 'webhook.dropped', application: key, alerts }, reason);
   }
 
-  #failed(key: string, webhook: string, { reason, retryAfterMs = 0, isUnanswered = false }: WebhookFailure): void {
+  #failed(
+    key: string,
+    webhook: string,
+    { reason, retryAfterMs = 0, isUnanswered = false }: WebhookFailure,
+  ): void {
     const { firstRetryMs, longestRetryAfterMs } = WEBHOOK_LIMITS;
     const longestRetryMs =
       key === OPERATORS ? WEBHOOK_LIMITS.operatorsRetryMs : WEBHOOK_LIMITS.longestRetryMs;

@@ -127,7 +127,10 @@ export async function callWebhook(
 }
 
 /** Resolves to null if the receiver accepts a connection. */
-export function tryConnection({ url }: WebhookTarget, { timeoutMs }: WebhookSettings): Promise<WebhookFailure | null> {
+export function tryConnection(
+  { url }: WebhookTarget,
+  { timeoutMs }: WebhookSettings,
+): Promise<WebhookFailure | null> {
   const signal = AbortSignal.timeout(timeoutMs);
   return connectOnly(url, signal).then(
     () => null,

@@ -1,13 +1,19 @@
 /** Three nodes share one replicated queue. The tests check what the operators' receiver gets, and from whom. */
-import { pageRecordSchema } from '../../../src/core/applications/own-pages.ts';
-import { STANDBY_TIMES } from '../../../src/core/alerts/paging-times.ts';
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Alert } from '../../../src/core/alerts/board.ts';
+import { STANDBY_TIMES } from '../../../src/core/alerts/paging-times.ts';
 import { aboutGroup } from '../../../src/core/alerts/subject.ts';
 import { callKey, NoticeWatch, nextCalls, OPERATORS } from '../../../src/core/applications/notices.ts';
+import { pageRecordSchema } from '../../../src/core/applications/own-pages.ts';
 import { StandbyPager, type StandbyView } from '../../../src/core/applications/standby-pager.ts';
-import { type NodeName, nodeName, parseGroupKey, siteName } from '../../../src/core/primitives/identifiers.ts';
+import {
+  type NodeName,
+  nodeName,
+  parseGroupKey,
+  siteName,
+} from '../../../src/core/primitives/identifiers.ts';
 import { NOTIFICATION_LIMITS } from '../../../src/core/state/applications/notifications.ts';
 import { alertOf } from '../../support/alerts.ts';
 import { ledgerWith } from './owner-fixture.ts';
@@ -52,7 +58,8 @@ class PagedTier {
   viewOf(self: NodeName): StandbyView {
     const isCutOff = this.withoutMajority.includes(self);
     const names = this.replaced.includes(self) ? ['tierReplaced'] : isCutOff ? ['noMajority'] : [];
-    const isHeard = (node: string) => !this.down.includes(node) && this.withoutMajority.includes(node) === isCutOff;
+    const isHeard = (node: string) =>
+      !this.down.includes(node) && this.withoutMajority.includes(node) === isCutOff;
     return {
       state: this.ledger.store,
       leader: LEADER,
@@ -85,7 +92,10 @@ class PagedTier {
     if (this.leaderQueues && leads) ledger.accept({ type: 'notice.queue', raised, cleared, dropped, wallMs });
     return [...this.pagers].flatMap(([self, pager]) => {
       if (this.down.includes(self)) return [];
-      const calls = [...(self === LEADER && leads ? this.queued() : []), ...pager.calls(this.viewOf(self), this.now)];
+      const calls = [
+        ...(self === LEADER && leads ? this.queued() : []),
+        ...pager.calls(this.viewOf(self), this.now),
+      ];
       if (!this.reachReceiver.includes(self)) return [];
       pager.delivered(calls, state, this.now);
       for (const call of calls) {
@@ -183,6 +193,16 @@ test('a node that has restarted does not page again, and resolves its page', () 
   tier.restart('w');
   tier.withoutMajority = [];
   assert.deepEqual([tier.run(20), [...tier.open]], [['w cleared noMajority'], []]);
+});
+
+test('a node that was cut off from the receiver too pages nobody when it returns', () => {
+  const tier = new PagedTier();
+  tier.withoutMajority = ['w'];
+  tier.reachReceiver = ['a', 'b'];
+  tier.run(20);
+  tier.withoutMajority = [];
+  tier.reachReceiver = ['a', 'b', 'w'];
+  assert.deepEqual(tier.run(20), ['w cleared noMajority']);
 });
 
 test('the other nodes resolve the page of a node that was replaced, but tell no chat', () => {

@@ -47,12 +47,17 @@ test('a group that the cut line blocks is listed beneath it, also by the next le
     group.tier
       .loop(WITNESS)
       .alerts()
-      .flatMap(({ name, severity, causedBy }) => (severity === 'critical' ? `${causedBy ? '>' : ''}${name}` : []))
+      .flatMap(({ name, severity, causedBy }) =>
+        severity === 'critical' ? `${causedBy ? '>' : ''}${name}` : [],
+      )
       .sort();
   for (const cut of SERVERS) CUTS[cut](group);
   group.servers.of(B1).noWayTo.add(M);
   group.tier.run(15_000);
-  assert.match(messageOf(group) ?? '', /Taking no writes: main\/orders\..*group set orders --on-shortage degrade/);
+  assert.match(
+    messageOf(group) ?? '',
+    /Taking no writes: main\/orders\..*group set orders --on-shortage degrade/,
+  );
   assert.deepEqual(critical(), ['>shortage', 'idcsPartitioned']);
   group.tier.input(group.leader, { kind: 'handOver' });
   group.tier.run(15_000);

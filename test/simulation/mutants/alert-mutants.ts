@@ -69,7 +69,14 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
     name: 'page-for-a-consequence-of-a-lost-idc',
     profile: 'outages',
     file: 'src/core/alerts/consequences.ts',
-    find: "'shortage',",
-    replace: '',
+    find: "'wouldHave',\n  'shortage',",
+    replace: "'wouldHave',",
+  },
+  {
+    name: 'page-for-each-group-that-a-cut-line-blocks',
+    profile: 'outages',
+    file: 'src/core/node/lost-idcs.ts',
+    find: 'return this.#otherCauseOf(alert);',
+    replace: 'return undefined;',
   },
 ];

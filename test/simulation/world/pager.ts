@@ -2,7 +2,7 @@
  * The operators' webhook and its receiver. Production's rules decide what each node queues and calls. This file stands in
  * for the governance worker, which runs those rules once a second, and for HTTP.
  */
-import type { PageRecord } from '../../../src/core/applications/own-pages.ts';
+
 import { type Alert, AlertBoard } from '../../../src/core/alerts/board.ts';
 import { causeOf, lostIdcsIn } from '../../../src/core/alerts/consequences.ts';
 import {
@@ -11,6 +11,7 @@ import {
   OPERATORS,
   type WebhookCall,
 } from '../../../src/core/applications/notices.ts';
+import type { PageRecord } from '../../../src/core/applications/own-pages.ts';
 import { StandbyPager } from '../../../src/core/applications/standby-pager.ts';
 import { nodeFindings } from '../../../src/core/node/node-health.ts';
 import type { NodeLoop } from '../../../src/core/node/node-loop.ts';

@@ -1,10 +1,11 @@
 /** The notifier with the real node side and the real rules of the state. Only Raft and the clock are replaced. */
+
+import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer } from 'node:http';
-import { PAGE_TIMES } from '../../../src/core/alerts/paging-times.ts';
-import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { type Alert, type AlertFinding, withCause } from '../../../src/core/alerts/board.ts';
+import { PAGE_TIMES } from '../../../src/core/alerts/paging-times.ts';
 import { aboutGroup, aboutIdc } from '../../../src/core/alerts/subject.ts';
 import type { ClientRequest } from '../../../src/core/leader/requests.ts';
 import { nodeName, parseGroupKey, siteName } from '../../../src/core/primitives/identifiers.ts';
@@ -318,7 +319,10 @@ test('a lost IDC is one chat message with its consequences, and a consequence th
   assert.equal(await messagesAt(100_000, all), 1);
   assert.equal(await messagesAt(102_000, [shortage]), 1);
   assert.equal(await messagesAt(130_000, [shortage]), 2);
-  assert.match(chat.taken[1] ?? '', /1 new alert, 1 resolved.*CRITICAL: main\/orders: Clients cannot write\. Writes wait/);
+  assert.match(
+    chat.taken[1] ?? '',
+    /1 new alert, 1 resolved.*CRITICAL: main\/orders: Clients cannot write\. Writes wait/,
+  );
 });
 
 test('a node that reaches the receiver again waits before it sends a lost IDC', async (t) => {

@@ -4,8 +4,8 @@
  * A master that looks well here but refuses sends is found by the worker's probe messages (`masterRefuses`).
  */
 
-import { OUTAGE_TIMES, PROMISED } from '../../alerts/paging-times.ts';
 import { type Alert, type AlertFinding, isCritical, isNamed } from '../../alerts/board.ts';
+import { OUTAGE_TIMES, PROMISED } from '../../alerts/paging-times.ts';
 import { aboutBrokerSet } from '../../alerts/subject.ts';
 import { commandLine, shellWord } from '../../primitives/command-line.ts';
 import {
@@ -28,8 +28,6 @@ import { acceptLoss } from './records.ts';
 import { refusalText } from './route-alerts.ts';
 import type { SetContext } from './set-context.ts';
 
-/** A running broker takes up to this long to register at name servers that were added to its `namesrvAddr`. */
-const FIRST_REGISTRATION_MS = 180_000;
 const ACCEPTS_NO_CONNECTION = 'accepts no new connection from any node';
 
 /**
@@ -109,15 +107,18 @@ export class SetOutages {
 
   /** Called on every node when a broker's registration was applied. */
   registered(name: GroupName, { monotonicMs }: Instant): void {
-    if (this.#sets.context.state().namedSets.get(name)?.addresses.has(0) === true) this.#masterDueMs.set(name, -Infinity);
-    else if (!this.#masterDueMs.has(name)) this.#masterDueMs.set(name, monotonicMs + FIRST_REGISTRATION_MS);
+    if (this.#sets.context.state().namedSets.get(name)?.addresses.has(0) === true)
+      this.#masterDueMs.set(name, -Infinity);
+    else if (!this.#masterDueMs.has(name))
+      this.#masterDueMs.set(name, monotonicMs + OUTAGE_TIMES.firstRegistrationMs);
   }
 
   /** Called regularly on every node. A set that came with a snapshot is not new. */
   noteSets(): void {
     const { namedSets } = this.#sets.context.state();
     for (const name of this.#masterDueMs.keys()) if (!namedSets.has(name)) this.#masterDueMs.delete(name);
-    for (const name of namedSets.keys()) if (!this.#masterDueMs.has(name)) this.#masterDueMs.set(name, -Infinity);
+    for (const name of namedSets.keys())
+      if (!this.#masterDueMs.has(name)) this.#masterDueMs.set(name, -Infinity);
   }
 
   /** Raises and clears the alerts of all sets. Called on the leader only. */
@@ -139,7 +140,10 @@ export class SetOutages {
       const subject = aboutBrokerSet(key);
       // If the alert is already raised, for example by the previous leader, it stays raised without another wait of
       // `PROMISED.outageMs`.
-      if (outage.seenMs - outage.sinceMs < PROMISED.outageMs && alerts.find('takesNoWrites', subject) === null)
+      if (
+        outage.seenMs - outage.sinceMs < PROMISED.outageMs &&
+        alerts.find('takesNoWrites', subject) === null
+      )
         continue;
       if (this.#awaitsFirstMaster(name, now) && alerts.find('takesNoWrites', subject) === null) continue;
       if (alerts.about(subject).some(explainsOutage)) watch.explainedMs = now.monotonicMs;

@@ -5,12 +5,6 @@
 import { OUTAGE_TIMES } from '../../alerts/paging-times.ts';
 import type { GroupRecord, Judging } from './group-record.ts';
 
-/**
- * How long a Redis master has to leave probe writes unanswered before `masterRefuses` is raised. This is only two
- * probes in a row: each takes its whole timeout, so a third would delay the alert beyond the promised 20 s.
- */
-const HOLDING_MS = OUTAGE_TIMES.refusingMs / 2;
-
 /** The phrase that a probe's error contains if the writes of a Redis master are paused. */
 export const HOLDS_WRITES = 'answers reads, but no write';
 /** The phrase for a RocketMQ master that leaves a send unanswered until a producer would give up. */
@@ -55,7 +49,7 @@ const REFUSALS: readonly { readonly remark: RegExp; readonly remedy: string }[] 
 export function lastingRefusal(record: GroupRecord, isRaised: boolean, judging: Judging): string | null {
   if (record.hasSucceededSince(judging.nowMs - OUTAGE_TIMES.refusingMs)) return null;
   for (const idc of judging.idcs.keys()) {
-    const held = record.lastingError(idc, isRaised ? 0 : HOLDING_MS, judging);
+    const held = record.lastingError(idc, isRaised ? 0 : OUTAGE_TIMES.holdingMs, judging);
     // In a burst, one probe may wait for the slaves, and the next may run out of time just as it writes.
     if (held?.includes(HOLDS_WRITES) === true && (isRaised || record.repeatsItsError(idc)))
       return `${held} If somebody has paused the master with CLIENT PAUSE, send it CLIENT UNPAUSE.`;

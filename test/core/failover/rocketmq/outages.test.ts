@@ -172,7 +172,9 @@ test('a set with fixed roles is an alert while only its slave is registered', ()
 
 test('a master has three minutes to register after its slave, also under the next leader', () => {
   const { tier, leader } = foundedTier();
-  assert.ok(tier.ask(leader, { type: 'propose', command: registration(2, { brokerId: 1, timeoutMs: 600_000 }) }).ok);
+  assert.ok(
+    tier.ask(leader, { type: 'propose', command: registration(2, { brokerId: 1, timeoutMs: 600_000 }) }).ok,
+  );
   tier.run(30_000);
   tier.input(leader, { kind: 'handOver' });
   tier.run(145_000);

@@ -1,7 +1,7 @@
 /** The alerts' texts about a master that answers, but keeps refusing writes or connections. */
 
 import type { MasterProgress } from '../../../detection/master-progress.ts';
-import type { RefusalFigures } from '../../../detection/refusal-streak.ts';
+import type { RefusalFigures } from '../../../detection/refusal-tally.ts';
 import { commandFor } from '../../../primitives/command-line.ts';
 import { counted, durationText } from '../../../primitives/figure-text.ts';
 import type { BrokerGroup } from '../../../state/state.ts';

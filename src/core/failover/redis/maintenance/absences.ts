@@ -3,9 +3,9 @@
  * group then survives fewer failures than it was set up for.
  */
 
+import { isNamed } from '../../../alerts/board.ts';
 import type { AlertName } from '../../../alerts/catalogue.ts';
 import { PROMISED } from '../../../alerts/paging-times.ts';
-import { isNamed } from '../../../alerts/board.ts';
 import { aboutGroup, aboutServer } from '../../../alerts/subject.ts';
 import { LOCKED_OUT, type ServerReport, wasNotAsked } from '../../../detection/evidence.ts';
 import { isReceiving, silentLinkForMs } from '../../../detection/suspicion.ts';
@@ -147,11 +147,22 @@ function isRefused({ evidenceStore }: Context, { key }: BrokerGroup, replica: Re
  * An alert about a slow line gives way to another of its phases only once that has lasted as long as a warning has to
  * last. Otherwise each phase would be a new alert, and none would get old enough to reach the operators.
  */
-function keepsShownCause(absence: Absence, cause: AlertName, isDown: boolean, { monotonicMs }: Instant): boolean {
+function keepsShownCause(
+  absence: Absence,
+  cause: AlertName,
+  isDown: boolean,
+  { monotonicMs }: Instant,
+): boolean {
   const shown = absence.shown?.cause ?? cause;
   // The causes of endless resyncs name the setting that helps, so they replace `lagging` at once.
   const saysMore = shown === 'lagging' && OF_SLOW_LINE.includes(cause);
-  if (shown === cause || isDown || saysMore || !OF_SLOW_LINE.includes(shown) || !PHASES_ON_SLOW_LINE.includes(cause)) {
+  if (
+    shown === cause ||
+    isDown ||
+    saysMore ||
+    !OF_SLOW_LINE.includes(shown) ||
+    !PHASES_ON_SLOW_LINE.includes(cause)
+  ) {
     absence.otherCause = null;
     return false;
   }

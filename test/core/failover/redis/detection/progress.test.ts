@@ -118,7 +118,10 @@ test('a slave that reconnects and resyncs without progress is one shortage', () 
 
 test('a slave that lags and resyncs in turn keeps one warning, until it is down', () => {
   const { servers, alerts, run } = busyGroup();
-  const ofSlave = () => alerts().filter(({ subject }) => subject.server === B1).map(({ name, sinceWallMs }) => ({ name, sinceWallMs }));
+  const ofSlave = () =>
+    alerts()
+      .filter(({ subject }) => subject.server === B1)
+      .map(({ name, sinceWallMs }) => ({ name, sinceWallMs }));
   const slave = servers.of(B1);
   slave.lags = true;
   run(10_000);
@@ -207,7 +210,12 @@ test('the writes that a shortage has made the master refuse cause no second page
 });
 
 /** A step in which the master accepts 100 writes and connections. Each `every`-th step also has `count` refusals. */
-function mixedStep({ servers, refuse }: ReturnType<typeof busyGroup>, counter: (typeof REFUSALS)[number][0], every: number, count = 1) {
+function mixedStep(
+  { servers, refuse }: ReturnType<typeof busyGroup>,
+  counter: (typeof REFUSALS)[number][0],
+  every: number,
+  count = 1,
+) {
   let steps = 0;
   return (): void => {
     for (let nth = 0; nth < 100; nth += 1) refuse('accepted')();
