@@ -1,18 +1,19 @@
 /** The manual's page of limits. It lists those that a user can reach, and takes each value from the code. */
 
+import { WEEKLY_LIMITS } from '../../src/core/applications/report/limits.ts';
+import { SERVICE_LIMITS } from '../../src/core/applications/services/limits.ts';
 import { APPLICATION_LIMITS } from '../../src/core/primitives/applications.ts';
 import { DECOMPRESSION_LIMITS } from '../../src/core/primitives/decompression-limits.ts';
+import { PROTECTED_SHARE } from '../../src/core/primitives/fair-limits.ts';
 import { LIMITS, STATE_SHARES, type StateShare } from '../../src/core/primitives/limits.ts';
 import { JAVA_CALLER_LIMITS, RATE_LIMITS, SESSION_LIMITS } from '../../src/core/sessions/limits.ts';
 import { NOTIFICATION_LIMITS } from '../../src/core/state/applications/notifications.ts';
 import { FLOW_LIMITS } from '../../src/core/topics/flows/limits.ts';
 import { GOVERNANCE_LIMITS } from '../../src/core/topics/limits.ts';
+import { GATEWAY_LIMITS } from '../../src/gateway/limits.ts';
 import { REMOTING_LIMITS } from '../../src/rocketmq/wire/limits.ts';
 import { SDK_LIMITS } from '../../src/sdk/limits.ts';
 import { code, numberText, pageTitle, table } from './markdown.ts';
-import { GATEWAY_LIMITS } from '../../src/gateway/limits.ts';
-import { SERVICE_LIMITS } from '../../src/core/applications/services/limits.ts';
-import { WEEKLY_LIMITS } from '../../src/core/applications/report/limits.ts';
 
 const VALUES = {
   ...LIMITS,
@@ -90,11 +91,13 @@ const REPORTED = 'What clients, hosts and brokers report';
 
 const INTRODUCTIONS: Readonly<Record<string, string>> = {
   [REPORTED]: `One application may use all of a *shared* limit while no other needs it. Once the limit is reached, the application that uses
-the most gives way: it loses its newest sessions, or its least important rows. An evicted client gets \`limitReached\` and tries again.
+the most gives way: it loses its newest sessions, or its least important rows. Its oldest sessions, up to 1/${1 / PROTECTED_SHARE} of the limit, are never
+evicted. An evicted client gets \`limitReached\` and tries again.
 Until it has a session, a producer still sends, and a consumer keeps its queues but gets no new ones.
 
 A consumer counts towards the owner of its consumer group, and a producer towards the application that it names. Only
-[tokens](../guides/tokens.md) keep a client from naming another's. All that belongs to no application counts as one application.
+[tokens](../guides/tokens.md) keep a client from naming another's. An application's producers, its consumers, and its clients of the Java
+library each have a share of their own. All that belongs to no application counts as one application.
 
 A text that is too long is *abridged* in the middle. An abridged name ends with a hash, so that different names stay different.
 
@@ -181,7 +184,8 @@ const SECTIONS: Readonly<Record<string, Partial<Record<Limit, string>>>> = {
     javaCallers: 'clients of the Java library, and hooks of brokers, that the leader remembers (shared)',
     clientListBytes: 'size of a list of clients (shared)',
     gatewayClients: 'producers and subscriptions of one gateway (shared)',
-    alertsPerName: "alerts of one name about topics and consumer groups, such as `queueWithoutReader` (shared)",
+    alertsPerName:
+      'alerts of one name about topics and consumer groups, such as `queueWithoutReader` (shared)',
     flowHistories: 'flows whose last hour a node keeps (shared)',
     flowsMeasured: 'flows in `/metrics` (shared)',
     resourcesMeasured: 'resources of services in `/metrics` (shared)',
@@ -320,7 +324,11 @@ function section([heading, limits]: readonly [string, Partial<Record<Limit, stri
     return [what, tried === undefined ? limit : `${numberText(tried)} (accepts ${limit})`];
   });
   const introduction = INTRODUCTIONS[heading];
-  return [`## ${heading}\n`, ...(introduction === undefined ? [] : [introduction]), table(['what', 'at most'], rows)];
+  return [
+    `## ${heading}\n`,
+    ...(introduction === undefined ? [] : [introduction]),
+    table(['what', 'at most'], rows),
+  ];
 }
 
 export const limitsPage = (): string =>

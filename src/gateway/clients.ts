@@ -1,6 +1,7 @@
 /** The gateway's producers and subscriptions. They use their callers' own tokens, so the tier checks scopes and lists each application. */
 
 import { hostname } from 'node:os';
+import { FairQuota } from '../core/primitives/fair-limits.ts';
 import { accepted, type Refusal, type Result, refused } from '../core/primitives/refusal.ts';
 import { tagExpression } from '../core/primitives/tags.ts';
 import type { GatewayAddress } from '../core/streams/session-messages.ts';
@@ -10,7 +11,6 @@ import type { BrokerLogins } from './broker-logins.ts';
 import type { GatewayCaller } from './callers.ts';
 import { GATEWAY_LIMITS } from './limits.ts';
 import { GatewaySubscription } from './subscription.ts';
-import { FairQuota } from '../core/primitives/fair-limits.ts';
 
 export type ClientOptions = Pick<ProducerOptions, 'nodes' | 'nodeTls' | 'cluster' | 'idc'>;
 export type SubscriptionName = { readonly topic: string; readonly consumerGroup: string };
@@ -47,7 +47,7 @@ export class Clients {
   /** Subscriptions that are closing, but still take the receipts of their messages. */
   readonly #retiring = new Set<GatewaySubscription>();
   /** Counts the producers and subscriptions of each application. */
-  readonly #quota = new FairQuota<Producer | GatewaySubscription>();
+  readonly #quota = new FairQuota<Producer | GatewaySubscription>(GATEWAY_LIMITS.clients);
   #retired: Promise<unknown> = Promise.resolve();
   readonly #sweep = setInterval(() => {
     this.#closeIdle();
@@ -165,9 +165,9 @@ export class Clients {
     this.#retired = Promise.all([this.#retired, ...closing]).then(() => undefined);
   }
 
-  /** A full gateway retires the newest client of the application that has the most. Returns false if the caller's has the most. */
+  /** A full gateway retires the newest client of the application that has the most. Returns false if none has to give way. */
   #makeRoom(caller: GatewayCaller): boolean {
-    const evictions = this.#quota.evictionsFor(this.#partyOf(caller), 1, GATEWAY_LIMITS.clients);
+    const evictions = this.#quota.evictionsFor(this.#partyOf(caller));
     if (evictions === null) return false;
     if (evictions.length > 0) this.#retire((client) => evictions.includes(client));
     return true;

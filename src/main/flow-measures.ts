@@ -2,10 +2,10 @@
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import type { NodeApi } from '../core/node/node-api.ts';
 import type { ClockPort } from '../core/node/ports.ts';
+import { FLOW_LIMITS } from '../core/topics/flows/limits.ts';
 import type { FlowRow } from '../core/topics/flows/views.ts';
 import type { MetricsRegistry } from '../platform/metrics.ts';
 import type { GovernancePort } from '../worker/governance-port.ts';
-import { FLOW_LIMITS } from '../core/topics/flows/limits.ts';
 
 const FLOW_METRIC_LIMITS = {
   flowsPerTurn: 200,
@@ -62,7 +62,9 @@ export function flowMeasures(
   };
   const refresh = async (): Promise<void> => {
     const isDue = nodeApi.status().role === 'leader' && nodeApi.state().applications.size > 0;
-    const list = isDue ? await governance?.().view('flowList', { limit: FLOW_LIMITS.measured, isLimitShared: true }) : null;
+    const list = isDue
+      ? await governance?.().view('flowList', { limit: FLOW_LIMITS.measured, isLimitShared: true })
+      : null;
     setting = list?.ok ? set(list.value.flows, list.value.leftOff) : set([], 0);
     await setting;
     asked.isDone = true;

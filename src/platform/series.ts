@@ -2,9 +2,10 @@
  * The series of one metric, and their lines in Prometheus' text format. prom-client renders a metric in one call, which
  * holds the event loop for hundreds of milliseconds when the metric has a series for each server.
  */
-import { visibleText } from '../core/primitives/visible-text.ts';
+
 import { abridgedName } from '../core/primitives/bounded-text.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
+import { visibleText } from '../core/primitives/visible-text.ts';
 
 export type MetricShape = {
   readonly kind: 'gauge' | 'counter' | 'histogram';
@@ -107,7 +108,8 @@ export class MetricSeries {
   }
 
   #textOf(labels: Labels): string {
-    const labelOf = (name: string): string => abridgedName(String(labels[name]), LIMITS.metricLabelCharacters);
+    const labelOf = (name: string): string =>
+      abridgedName(String(labels[name]), LIMITS.metricLabelCharacters);
     return this.#shape.labels.map((name) => `${name}="${escaped(labelOf(name))}"`).join(',');
   }
 }

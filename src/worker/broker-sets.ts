@@ -11,13 +11,13 @@ import { SETTING_ALERTS, type SettingAlert } from '../core/topics/broker-setting
 import { ConsumerAlerts } from '../core/topics/consumer-alerts.ts';
 import { type JoinedGroup, joinGroups } from '../core/topics/consumer-groups.ts';
 import { LastingAlerts } from '../core/topics/lasting.ts';
+import { limited } from '../core/topics/limited-alerts.ts';
 import { GOVERNANCE_LIMITS } from '../core/topics/limits.ts';
 import type { SetSample } from '../core/topics/samples.ts';
 import type { Feature, FeaturePorts } from './feature.ts';
 import type { RemoteNode } from './job-ports.ts';
 import type { AlertContext, WatchedSet } from './ports.ts';
 import type { SharedResults } from './shared-results.ts';
-import { limited } from '../core/topics/limited-alerts.ts';
 
 /** The usual interval between two evaluations of the samples. An evaluation also needs a new result. */
 const JUDGE_EVERY_MS = 5_000;

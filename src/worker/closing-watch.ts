@@ -91,8 +91,14 @@ export class ClosingWatch implements Feature {
     this.#beginDueChecks();
     const ownership = this.#ports.applications();
     const alerts = [
-      ...limited([...this.#watched.values()].flatMap((one) => this.#alertsOf(one)), ownership),
-      ...limited([...this.#stillClosed.values()].map(({ alert }) => alert), ownership),
+      ...limited(
+        [...this.#watched.values()].flatMap((one) => this.#alertsOf(one)),
+        ownership,
+      ),
+      ...limited(
+        [...this.#stillClosed.values()].map(({ alert }) => alert),
+        ownership,
+      ),
     ];
     if (alerts.length > 0 || this.#mayBeRaised) await this.#ports.node.setAlerts(ALERT_NAMES, alerts);
     this.#mayBeRaised = alerts.length > 0;

@@ -9,9 +9,9 @@ import {
   type BrokerConfig,
   judgeMoves,
   judgeSets,
+  type ReadSet,
   summariseMoves,
   summariseSets,
-  type ReadSet,
 } from '../core/broker-config/running-brokers.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import type { Holder } from '../core/state/topic-view.ts';
@@ -117,7 +117,9 @@ export function detailViews(ports: DetailPorts): DetailViews {
           ? refuseSettings(holder)
           : accepted(await broker.brokerDetails(holder, brokers)),
       ),
-    judgeBrokerSets: async ({ sets, showsDetails }) => (showsDetails ? judgeSets : summariseSets)(await readSets(sets)),
-    judgeSetMoves: async ({ sets, showsDetails }) => (showsDetails ? judgeMoves : summariseMoves)(await readSets(sets)),
+    judgeBrokerSets: async ({ sets, showsDetails }) =>
+      (showsDetails ? judgeSets : summariseSets)(await readSets(sets)),
+    judgeSetMoves: async ({ sets, showsDetails }) =>
+      (showsDetails ? judgeMoves : summariseMoves)(await readSets(sets)),
   };
 }

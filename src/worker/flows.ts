@@ -2,6 +2,7 @@
 
 import { JUDGED_ALERTS, OwnerAlarms } from '../core/applications/owner-alarms.ts';
 import { whyNot } from '../core/primitives/broker-kinds.ts';
+import { takeFairly } from '../core/primitives/fair-limits.ts';
 import { flowViews } from '../core/topics/flows/answers.ts';
 import { FLOW_LIMITS } from '../core/topics/flows/limits.ts';
 import { LOSS_ALERTS } from '../core/topics/flows/losses.ts';
@@ -9,10 +10,9 @@ import { uncoveredFlows } from '../core/topics/flows/lost-grants.ts';
 import { sumOf } from '../core/topics/flows/meter.ts';
 import { FlowTracker } from '../core/topics/flows/tracker.ts';
 import type { FlowViews, MasterRate, QualifiedTopicName, TopicActivity } from '../core/topics/flows/views.ts';
+import { partyOfAlert } from '../core/topics/limited-alerts.ts';
 import type { Feature, FeaturePorts } from './feature.ts';
 import type { Readings } from './sampling/readings.ts';
-import { takeFairly } from '../core/primitives/fair-limits.ts';
-import { partyOfAlert } from '../core/topics/limited-alerts.ts';
 
 type FlowPorts = Pick<FeaturePorts, 'applications'> & {
   readonly node: Pick<FeaturePorts['node'], 'deniedFlows' | 'idcLosses' | 'raisedIds' | 'setAlerts'>;
@@ -67,8 +67,7 @@ export class Flows implements Feature {
     );
     // Replace only the alerts about consumer groups, because the maintenance of Streams raises alerts of the same names
     // about topics.
-    if (losses.length > 0 || this.#hadLosses)
-      await node.setAlerts(LOSS_ALERTS, losses, 'consumerGroup');
+    if (losses.length > 0 || this.#hadLosses) await node.setAlerts(LOSS_ALERTS, losses, 'consumerGroup');
     this.#hadLosses = losses.length > 0;
     this.#overLimit = new Set(
       findings.flatMap((one) => (one.name === 'productionOverLimit' ? one.subject.topic : [])),

@@ -36,7 +36,7 @@ import { TrafficReader } from './services/traffic-reader.ts';
 import { WriteStops } from './write-stops.ts';
 
 /** The work on Streams that only the leader does. A node without settings for Redis has none. */
-function streamsWork({ brokers, mirror, logger, onBug }: FeaturePorts) {
+function streamsWork({ brokers, mirror, applications, logger, onBug }: FeaturePorts) {
   const { redis: settings, timers, openConnection } = brokers;
   if (settings === null) return null;
   const { clock, catalog } = mirror;
@@ -51,7 +51,10 @@ function streamsWork({ brokers, mirror, logger, onBug }: FeaturePorts) {
     onBug,
     timing: MAINTENANCE_TIMING,
   };
-  return { maintenance: streamMaintenance(ports), procedure: new StreamsProcedure(ports) };
+  return {
+    maintenance: streamMaintenance({ ...ports, applications }),
+    procedure: new StreamsProcedure(ports),
+  };
 }
 
 function serviceWork(ports: FeaturePorts) {
@@ -110,7 +113,7 @@ export class Scheduler {
     this.#all = [
       { tick: async () => streams?.maintenance.tick() },
       this.changes,
-      new StalledChanges(ports.node, this.changes),
+      new StalledChanges(ports.node, this.changes, ports.applications),
       new BrokerSetGovernance(ports),
       this.setMoveSteps,
       provisioning,

@@ -61,7 +61,10 @@ const callsOf = (results: SharedResults, peers: PeerWorkers, scheduler: () => Sc
   backlogs: async (order) => accepted(await scheduler().readings.backlogs(order)),
   async clients(query, sets, declarations) {
     const { samples, problems } = await results.samplesOf(sampleOrders(sets));
-    return accepted({ ...sampledClients(samples, declarations, query, scheduler().applications()), problems });
+    return accepted({
+      ...sampledClients(samples, declarations, query, scheduler().applications()),
+      problems,
+    });
   },
   reconcile: (sets, names) => reconcile(results, sets, names),
   async queueChangeObstacles({ key: topic, sinceIndex }, nodes) {

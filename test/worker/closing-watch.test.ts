@@ -7,6 +7,7 @@ import { placeholderTopic } from '../../src/brokers/streams/undeclared.ts';
 import type { AlertFinding } from '../../src/core/alerts/board.ts';
 import { clusterName, groupKey, groupName, topicName } from '../../src/core/primitives/identifiers.ts';
 import { accepted, refused } from '../../src/core/primitives/refusal.ts';
+import { ownershipOf } from '../../src/core/state/applications/ownership.ts';
 import type { Command } from '../../src/core/state/command.ts';
 import { FEATURE_LEVEL } from '../../src/core/state/state-parts.ts';
 import type { ClosingCheck, WritableOutcome } from '../../src/core/topics/closings.ts';
@@ -18,7 +19,6 @@ import type { NodeSide } from '../../src/worker/node-side/ports.ts';
 import { writeStopCalls } from '../../src/worker/node-side/write-stops.ts';
 import { AUTHOR, CLUSTER, IDC_A } from '../core/state/broker-set-fixture.ts';
 import { bootstrap, Ledger } from '../core/state/ledger.ts';
-import { ownershipOf } from '../../src/core/state/applications/ownership.ts';
 
 const NAMED = { cluster: CLUSTER, name: topicName('clicks') };
 

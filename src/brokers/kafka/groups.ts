@@ -1,6 +1,7 @@
 /** Finds the consumer groups of a cluster, with their offsets and members, in the classic protocol and in that of Kafka 4. */
 import { firstNames, groupBy } from '../../core/primitives/lists.ts';
 import { EXTERNAL_LIMITS } from '../port.ts';
+import { sampledName } from '../sampled-names.ts';
 import type { AtPlace } from './access.ts';
 import { type Assignment, decodeAssignment, decodeSubscription } from './client/consumer-protocol.ts';
 import { committedOffsets, findCoordinators, type Offsets } from './client/coordinators.ts';
@@ -13,7 +14,6 @@ import {
 } from './client/kafka-client.ts';
 import { causeOf, consumerGroupDescribe } from './client/library.ts';
 import { isResentGroup } from './client/records.ts';
-import { sampledName } from '../sampled-names.ts';
 
 type Member = {
   readonly clientId: string;

@@ -6,6 +6,7 @@ import { settledOnKafka } from '../../core/state/tier/external-clusters.ts';
 import { backlogOf } from '../../core/topics/offsets.ts';
 import type { SampledTopic, StreamPosition } from '../../core/topics/samples.ts';
 import { EXTERNAL_LIMITS } from '../port.ts';
+import { sampledName } from '../sampled-names.ts';
 import type { Cluster } from './access.ts';
 import { type KafkaClient, orThrow } from './client/kafka-client.ts';
 import { causeOf } from './client/library.ts';
@@ -15,7 +16,6 @@ import { countUnsettled } from './dead-letters/letter-log.ts';
 import type { FirstMessage, FirstMessages } from './first-messages.ts';
 import { type Group, surveyGroups, topicsOf } from './groups.ts';
 import { logOf } from './topic-log.ts';
-import { sampledName } from '../sampled-names.ts';
 
 /** `readers` are the topic's declared consumer groups. */
 type Wanted = { readonly topic: string; readonly readers: readonly string[] };

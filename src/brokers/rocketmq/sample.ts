@@ -2,7 +2,9 @@
 
 import { isLostMember } from '../../core/alerts/idc-losses.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
+import { abridgedName } from '../../core/primitives/bounded-text.ts';
 import { groupName, type SiteName } from '../../core/primitives/identifiers.ts';
+import { LIMITS } from '../../core/primitives/limits.ts';
 import { countFrom } from '../../core/primitives/offset-sets.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import { pushTo } from '../../core/routing/allocate.ts';
@@ -29,6 +31,7 @@ import {
 } from '../../rocketmq/wire/messages/admin.ts';
 import type { BrokerHost } from '../host.ts';
 import type { Sampled, SampleOrder } from '../port.ts';
+import { sampledName } from '../sampled-names.ts';
 import { masterStatusOf } from './master-status.ts';
 import {
   askForEach,
@@ -44,9 +47,6 @@ import { followRewinds } from './rewinds.ts';
 import { settledOffsets } from './stored-messages.ts';
 import { readTraffic } from './traffic.ts';
 import { findVanished } from './vanished.ts';
-import { sampledName } from '../sampled-names.ts';
-import { abridgedName } from '../../core/primitives/bounded-text.ts';
-import { LIMITS } from '../../core/primitives/limits.ts';
 
 type SamplePorts = {
   readonly clock: ClockPort;
@@ -443,7 +443,8 @@ class SetSampler {
     const { subscriptionSet, mqTable, mqPopTable, statusTable } = info.value;
     // A consumer writes its report itself. One with too many entries counts as missing.
     const topicCount = Math.max(subscriptionSet.length, Object.keys(statusTable).length);
-    if (topicCount > GOVERNANCE_LIMITS.reportedTopics || mqTable.length > GOVERNANCE_LIMITS.reportedQueues) return null;
+    if (topicCount > GOVERNANCE_LIMITS.reportedTopics || mqTable.length > GOVERNANCE_LIMITS.reportedQueues)
+      return null;
     const handlingMs = Math.max(0, ...Object.values(statusTable).map(({ consumeRT }) => consumeRT));
     const attempts = Object.entries(statusTable).map(([topic, { consumeOKTPS, consumeFailedTPS }]) => ({
       topic: sampledTopic(topic),
@@ -453,12 +454,19 @@ class SetSampler {
     const held = new Map<string, { topic: string; group: SetTask['set']; queues: number[] }>();
     for (const [{ topic, brokerName, queueId }, { droped }] of mqTable) {
       if (droped) continue;
-      const place = held.get(`${brokerName}/${topic}`) ?? { topic: sampledTopic(topic), group: groupName(sampledName(brokerName)), queues: [] };
+      const place = held.get(`${brokerName}/${topic}`) ?? {
+        topic: sampledTopic(topic),
+        group: groupName(sampledName(brokerName)),
+        queues: [],
+      };
       place.queues.push(queueId);
       held.set(`${brokerName}/${topic}`, place);
     }
     return {
-      subscriptions: subscriptionSet.map(({ topic, subString }) => ({ topic: sampledTopic(topic), expression: abridgedName(subString, GOVERNANCE_LIMITS.sampledFilterCharacters) })),
+      subscriptions: subscriptionSet.map(({ topic, subString }) => ({
+        topic: sampledTopic(topic),
+        expression: abridgedName(subString, GOVERNANCE_LIMITS.sampledFilterCharacters),
+      })),
       held: mqPopTable.size > 0 ? null : [...held.values()],
       cachedMessages: mqTable.reduce((sum, [, { cachedMsgCount }]) => sum + cachedMsgCount, 0),
       ...(handlingMs > 0 ? { handlingMs } : {}),

@@ -2,20 +2,22 @@
 import { aboutGroup } from '../../core/alerts/subject.ts';
 import type { MaintenanceRequest } from '../../core/leader/session-requests.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
+import { takeFairly } from '../../core/primitives/fair-limits.ts';
 import { counted, runsText } from '../../core/primitives/figure-text.ts';
 import type { TopicName } from '../../core/primitives/identifiers.ts';
 import { groupBy, sum } from '../../core/primitives/lists.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
+import type { Ownership } from '../../core/state/applications/ownership.ts';
 import { findTopic } from '../../core/state/queries.ts';
 import type { BrokerGroup, Topic } from '../../core/state/state.ts';
 import type { TopicState } from '../../core/state/topic-view.ts';
+import { partyOfAlert } from '../../core/topics/limited-alerts.ts';
 import type { InfoFields } from '../../redis/info-report.ts';
 import { ownerOf } from './catalog.ts';
 import { STREAM_LIMITS } from './limits.ts';
 import { limitsOf, type RetentionHold, type RetentionResult } from './retention.ts';
 import type { Stall } from './stalls.ts';
 import type { UndeclaredQueues } from './undeclared.ts';
-import { takeFairly } from '../../core/primitives/fair-limits.ts';
 
 /** What the last round found for a topic that has Streams on this master. */
 export type TopicFindings = Pick<RetentionResult, 'hold' | 'nearLimit'> & {
@@ -42,6 +44,7 @@ export type VanishedLoss = Loss & { readonly isLowerBound: boolean };
 
 type Findings = {
   readonly state: TopicState;
+  readonly ownership: Ownership;
   readonly group: BrokerGroup;
   readonly topics: readonly TopicFindings[];
   /** All topics of this master, with Streams or without. */
@@ -139,17 +142,11 @@ const evictionText = ({ group, memory }: Findings): string | null =>
 type StreamAlert = Extract<MaintenanceRequest, { type: 'streamAlerts' }>['alerts'][number];
 
 /**
- * Keeps up to `alertsPerName` alerts of one name. The teams that own their topics and consumer groups share that limit.
- * The last alert says how many were left out.
+ * Keeps up to `alertsPerName` alerts of one name. The applications that own their topics and consumer groups share that
+ * limit. The last alert says how many were left out.
  */
-function limited({ state, group: { cluster } }: Findings, all: readonly StreamAlert[]): StreamAlert[] {
-  const alerts = takeFairly(all, STREAM_LIMITS.alertsPerName, ({ subject: { topic, consumerGroup } }) => {
-    const declared =
-      consumerGroup === undefined
-        ? state.topics.get(`${cluster}/${topic ?? ''}`)
-        : state.consumerGroups.get(`${cluster}/${consumerGroup}`);
-    return declared?.owner ?? '';
-  });
+function limited(all: readonly StreamAlert[], ownership: Ownership): StreamAlert[] {
+  const alerts = takeFairly(all, STREAM_LIMITS.alertsPerName, (alert) => partyOfAlert(ownership, alert));
   const more = all.length - alerts.length;
   return alerts.map((alert) =>
     more > 0 && alert === alerts.at(-1)
@@ -184,21 +181,27 @@ function mismatchAlerts({ state, group, declared, undeclared, vanished }: Findin
     ),
   );
   return [
-    ...undeclared.map(({ topic, queues }): StreamAlert => ({
-      name: 'undeclaredStreams',
-      subject: about(topic),
-      message: `${group.name} holds unread messages of topic ${topic} in queues that are not declared (${runsText(queues)}), so no consumer gets them. Declare those queues: ${declare(topic, Math.max(...queues) + 1)}`,
-    })),
-    ...writeOnly.map(({ name, readQueues, writeQueues }): StreamAlert => ({
-      name: 'writeOnlyQueues',
-      subject: about(name),
-      message: `Producers write to ${writeQueues} queues of topic ${name} on ${group.name}, and consumers read only ${readQueues}. Make consumers read all queues: ${declare(name, writeQueues)}`,
-    })),
-    ...vanished.map(({ topic, messages, isLowerBound }): StreamAlert => ({
-      name: 'messagesVanished',
-      subject: about(topic.name),
-      message: `Queues of topic ${topic.name} have vanished from ${group.name} with ${isLowerBound ? 'at least ' : ''}${counted(messages, 'message')}, unacknowledged ones among them. pollux did not delete them. Look for a FLUSHALL, FLUSHDB or DEL by another client, and for evicted_keys in the master's INFO.`,
-    })),
+    ...undeclared.map(
+      ({ topic, queues }): StreamAlert => ({
+        name: 'undeclaredStreams',
+        subject: about(topic),
+        message: `${group.name} holds unread messages of topic ${topic} in queues that are not declared (${runsText(queues)}), so no consumer gets them. Declare those queues: ${declare(topic, Math.max(...queues) + 1)}`,
+      }),
+    ),
+    ...writeOnly.map(
+      ({ name, readQueues, writeQueues }): StreamAlert => ({
+        name: 'writeOnlyQueues',
+        subject: about(name),
+        message: `Producers write to ${writeQueues} queues of topic ${name} on ${group.name}, and consumers read only ${readQueues}. Make consumers read all queues: ${declare(name, writeQueues)}`,
+      }),
+    ),
+    ...vanished.map(
+      ({ topic, messages, isLowerBound }): StreamAlert => ({
+        name: 'messagesVanished',
+        subject: about(topic.name),
+        message: `Queues of topic ${topic.name} have vanished from ${group.name} with ${isLowerBound ? 'at least ' : ''}${counted(messages, 'message')}, unacknowledged ones among them. pollux did not delete them. Look for a FLUSHALL, FLUSHDB or DEL by another client, and for evicted_keys in the master's INFO.`,
+      }),
+    ),
   ];
 }
 
@@ -222,35 +225,47 @@ function allAlerts(findings: Findings): StreamAlert[] {
   return [
     ...masterAlerts(findings),
     ...mismatchAlerts(findings),
-    ...held.map(({ topic, hold, consumerGroup }): StreamAlert => ({
-      name: 'retentionHeld',
-      subject: aboutConsumerGroup(topic, consumerGroup),
-      message: `Topic ${topic.name} cannot be trimmed. ${heldText(state, topic, hold)}`,
-    })),
-    ...topics.filter(({ nearLimit }) => nearLimit !== null).map(
-      ({ topic, hold, nearLimit }): StreamAlert => ({
-        name: 'retentionNearLimit',
-        subject: aboutTopic(topic),
-        message: `Topic ${topic.name} is reaching its ${nearLimit} limit, beyond which unread messages are dropped. ${holderText(state, topic, hold)} Start, resume or add consumers, or raise the limit: ${commandFor(topic, 'topic set', nearLimit === 'age' ? { 'max-age': 'TIME' } : { 'max-bytes': 'SIZE' })}`,
+    ...held.map(
+      ({ topic, hold, consumerGroup }): StreamAlert => ({
+        name: 'retentionHeld',
+        subject: aboutConsumerGroup(topic, consumerGroup),
+        message: `Topic ${topic.name} cannot be trimmed. ${heldText(state, topic, hold)}`,
       }),
     ),
-    ...findings.dropped.map(({ topic, messages: count }): StreamAlert => ({
-      name: 'messagesDropped',
-      subject: aboutTopic(topic),
-      message: `The retention limit of topic ${topic.name} has dropped ${count} of its unacknowledged messages. See which consumer group lags: ${commandFor(topic, 'flows')}`,
-    })),
-    ...findings.stalls.map(({ topic, consumerGroup, message }): StreamAlert => ({
-      name: 'queueStalled',
-      subject: aboutConsumerGroup(topic, consumerGroup),
-      message,
-    })),
-    ...piles.map(({ topic, consumerGroup, count }): StreamAlert => ({
-      name: 'deadLettersPileUp',
-      subject: aboutConsumerGroup(topic, consumerGroup),
-      message: `Consumer group ${named(state, topic, consumerGroup)} has ${count} dead letters of topic ${topic.name}. Read their reasons, then resend or drop them: ${commandFor(topic, 'topic dead-letters list', consumerGroup)}`,
-    })),
+    ...topics
+      .filter(({ nearLimit }) => nearLimit !== null)
+      .map(
+        ({ topic, hold, nearLimit }): StreamAlert => ({
+          name: 'retentionNearLimit',
+          subject: aboutTopic(topic),
+          message: `Topic ${topic.name} is reaching its ${nearLimit} limit, beyond which unread messages are dropped. ${holderText(state, topic, hold)} Start, resume or add consumers, or raise the limit: ${commandFor(topic, 'topic set', nearLimit === 'age' ? { 'max-age': 'TIME' } : { 'max-bytes': 'SIZE' })}`,
+        }),
+      ),
+    ...findings.dropped.map(
+      ({ topic, messages: count }): StreamAlert => ({
+        name: 'messagesDropped',
+        subject: aboutTopic(topic),
+        message: `The retention limit of topic ${topic.name} has dropped ${count} of its unacknowledged messages. See which consumer group lags: ${commandFor(topic, 'flows')}`,
+      }),
+    ),
+    ...findings.stalls.map(
+      ({ topic, consumerGroup, message }): StreamAlert => ({
+        name: 'queueStalled',
+        subject: aboutConsumerGroup(topic, consumerGroup),
+        message,
+      }),
+    ),
+    ...piles.map(
+      ({ topic, consumerGroup, count }): StreamAlert => ({
+        name: 'deadLettersPileUp',
+        subject: aboutConsumerGroup(topic, consumerGroup),
+        message: `Consumer group ${named(state, topic, consumerGroup)} has ${count} dead letters of topic ${topic.name}. Read their reasons, then resend or drop them: ${commandFor(topic, 'topic dead-letters list', consumerGroup)}`,
+      }),
+    ),
   ];
 }
 
 export const alertsOf = (findings: Findings): StreamAlert[] =>
-  [...groupBy(allAlerts(findings), ({ name }) => name).values()].flatMap((alike) => limited(findings, alike));
+  [...groupBy(allAlerts(findings), ({ name }) => name).values()].flatMap((alike) =>
+    limited(alike, findings.ownership),
+  );

@@ -4,6 +4,7 @@ import type { TimerPort } from '../../core/node/ports.ts';
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { sum } from '../../core/primitives/lists.ts';
 import { accepted, type Refusal, type Result, refused } from '../../core/primitives/refusal.ts';
+import type { Ownership } from '../../core/state/applications/ownership.ts';
 import { findTopic } from '../../core/state/queries.ts';
 import type { BrokerGroup, Topic } from '../../core/state/state.ts';
 import { GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
@@ -38,6 +39,7 @@ export type MaintenancePorts = AccessPorts & {
     /** Resolves once `state` has everything that the node had applied at the call. */
     refresh(): Promise<void>;
   };
+  readonly applications: () => Ownership;
   readonly timers: TimerPort;
   readonly logger: Pick<DriverLogger, 'warn'>;
   readonly onBug: BugReporter;
@@ -476,7 +478,7 @@ export class MasterMaintenance {
   }
 
   async #showAlerts(): Promise<void> {
-    const { nodeApi, timing } = this.#shared;
+    const { nodeApi, timing, applications } = this.#shared;
     const group = nodeApi.state().groups.get(this.#key);
     if (group === undefined) return;
     const nowMs = this.#nowMs();
@@ -485,6 +487,7 @@ export class MasterMaintenance {
     const runs = [...this.#runs];
     const alerts = alertsOf({
       state: nodeApi.state(),
+      ownership: applications(),
       group,
       topics: runs.flatMap(([, { findings }]) => findings ?? []),
       dropped: runs.flatMap(([topic, { dropped }]) =>

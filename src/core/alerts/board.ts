@@ -3,8 +3,10 @@
  * leader starts from its mirror. So a change of leader neither clears an alert nor raises it again.
  */
 import type { Cause } from '../primitives/backlog-causes.ts';
+import { abridged } from '../primitives/bounded-text.ts';
 import type { GroupKey } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
+import { LIMITS } from '../primitives/limits.ts';
 import {
   ALERTS,
   type AlertEntry,
@@ -15,8 +17,6 @@ import {
 } from './catalogue.ts';
 import type { AlertCode } from './released.ts';
 import { type AlertSubject, subjectKey } from './subject.ts';
-import { abridged } from '../primitives/bounded-text.ts';
-import { LIMITS } from '../primitives/limits.ts';
 
 /** The cause that the message of an alert about a backlog names. Other alerts have none. */
 type Explained = { readonly backlogCause?: Cause };
@@ -119,7 +119,16 @@ export class AlertBoard {
     const sinceWallMs = before?.alert.sinceWallMs ?? now.wallMs;
     const id = alertId(name, subject);
     const text = abridged(message, LIMITS.alertCharacters);
-    const alert = { id, name, severity, code, subject, message: text, sinceWallMs, ...explainedBy(backlogCause) };
+    const alert = {
+      id,
+      name,
+      severity,
+      code,
+      subject,
+      message: text,
+      sinceWallMs,
+      ...explainedBy(backlogCause),
+    };
     this.#put(withCause(alert, before === undefined ? this.#causeOf(alert) : before.alert.causedBy));
     return before?.inheritedUntilMs !== null;
   }

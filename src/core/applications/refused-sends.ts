@@ -4,13 +4,13 @@
  */
 import type { AlertFinding } from '../alerts/board.ts';
 import type { HeardCaller, RefusedSends } from '../leader/session-requests.ts';
+import { takeFairly } from '../primitives/fair-limits.ts';
 import { counted, durationText } from '../primitives/figure-text.ts';
 import { compareText, firstNames, sum } from '../primitives/lists.ts';
 import { visibleText } from '../primitives/visible-text.ts';
 import { pushTo } from '../routing/allocate.ts';
 import type { Ownership } from '../state/applications/ownership.ts';
 import { FLOW_LIMITS } from '../topics/flows/limits.ts';
-import { takeFairly } from '../primitives/fair-limits.ts';
 
 const HOSTS_NAMED = 5;
 

@@ -233,7 +233,10 @@ export function summariseMoves(moves: readonly ReadSet[]): string[] {
     return names.length === 0 ? [] : [`${what} ${firstNames(names, SHOWN.warnings)}. ${ASK_OPERATOR}`];
   };
   return [
-    ...warningOf('The move locks clients out, because ACL users differ between the brokers of', (move) => moveLockout(move).length > 0),
+    ...warningOf(
+      'The move locks clients out, because ACL users differ between the brokers of',
+      (move) => moveLockout(move).length > 0,
+    ),
     ...warningOf(
       'A new master may lack ACL users, because the nodes could not compare those of',
       ({ brokers }) => whyUncompared(brokers) !== null,

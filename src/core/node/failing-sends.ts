@@ -5,17 +5,17 @@ import type { Context } from '../leader/context.ts';
 import { OWNER_ALERT_LIMITS } from '../primitives/applications.ts';
 import { EXTERNAL_KINDS, packageText } from '../primitives/broker-kinds.ts';
 import { commandLine } from '../primitives/command-line.ts';
+import { takeFairly } from '../primitives/fair-limits.ts';
 import { counted, durationText } from '../primitives/figure-text.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { firstNames, groupBy, sum } from '../primitives/lists.ts';
 import { visibleText } from '../primitives/visible-text.ts';
+import { SESSION_LIMITS } from '../sessions/limits.ts';
 import type { FailingProducer, SessionRegistry } from '../sessions/registry.ts';
 import { type Application, applicationKey } from '../state/applications/application.ts';
 import { ownerOfTopic } from '../state/applications/grants.ts';
 import type { MetadataState } from '../state/state.ts';
 import { findTopicView, type TopicView } from '../state/topic-view.ts';
-import { takeFairly } from '../primitives/fair-limits.ts';
-import { SESSION_LIMITS } from '../sessions/limits.ts';
 
 const FAILING_LIMITS = {
   checkEveryMs: 2_000,

@@ -15,6 +15,7 @@ import { isSessionRequest, type SessionRequest } from '../leader/session-request
 import type { Instant } from '../primitives/instant.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import type { RaftCore } from '../raft/raft-core.ts';
+import { partyOfRequest } from '../sessions/client-quota.ts';
 import { LEADER_CHANGED } from '../sessions/registry.ts';
 import type { Command } from '../state/command.ts';
 import { checkCommand } from '../state/command-codec.ts';
@@ -23,7 +24,6 @@ import type { AppliedState } from './applied-state.ts';
 import { mayDecide } from './leader-watch.ts';
 import type { IndexedValue, OutgoingEffects, PendingRequests } from './pending-requests.ts';
 import { SessionForwards } from './session-forwards.ts';
-import { partyOfRequest } from '../sessions/client-quota.ts';
 
 /**
  * Checks a request before it is forwarded, because listeners submit user input. A node that receives a message which it
@@ -72,7 +72,10 @@ type RequestRouterParts = {
   readonly decide: (requester: Requester, request: ClientRequest, now: Instant) => void;
 };
 
-const TOO_MANY_REPORTS = refused('overloaded', 'Too many reports of clients are under way on this node; try another one.');
+const TOO_MANY_REPORTS = refused(
+  'overloaded',
+  'Too many reports of clients are under way on this node; try another one.',
+);
 
 export class RequestRouter {
   readonly #parts: RequestRouterParts;

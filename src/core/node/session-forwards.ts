@@ -4,14 +4,14 @@
  */
 import type { Requester } from '../leader/effects.ts';
 import type { SessionRequest } from '../leader/session-requests.ts';
-import { SESSION_LIMITS } from '../sessions/limits.ts';
 import { FairQuota } from '../primitives/fair-limits.ts';
+import { SESSION_LIMITS } from '../sessions/limits.ts';
 
 export class SessionForwards {
   /** The forwarded requests by forward id, in the order of their deadlines. */
   readonly #waiting = new Map<number, { readonly requester: Requester; readonly deadlineMs: number }>();
-  readonly #requests = new FairQuota<number>();
-  readonly #bytes = new FairQuota<number>();
+  readonly #requests = new FairQuota<number>(SESSION_LIMITS.forwards);
+  readonly #bytes = new FairQuota<number>(SESSION_LIMITS.forwardBytes);
 
   /**
    * Records a forwarded request of the application `party`. Returns the requesters that were evicted to make room for it,
@@ -25,8 +25,8 @@ export class SessionForwards {
     nowMs: number,
   ): Requester[] | null {
     const bytes = JSON.stringify(request).length;
-    const forCount = this.#requests.evictionsFor(party, 1, SESSION_LIMITS.forwards);
-    const forBytes = this.#bytes.evictionsFor(party, bytes, SESSION_LIMITS.forwardBytes);
+    const forCount = this.#requests.evictionsFor(party);
+    const forBytes = this.#bytes.evictionsFor(party, bytes);
     if (forCount === null || forBytes === null) return null;
     const evicted = [...forCount, ...forBytes].flatMap((id) => this.take(id) ?? []);
     this.#requests.set(forwardId, party);

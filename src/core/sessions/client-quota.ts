@@ -1,42 +1,51 @@
 /** Shares the leader's limits on clients, and on the bytes of their reports, among applications. */
-import type { JavaCaller, SessionRequest } from '../leader/session-requests.ts';
+import type { AllocationPoll, JavaCaller, SessionRequest } from '../leader/session-requests.ts';
+import { unreachable } from '../primitives/assert.ts';
 import { FairQuota } from '../primitives/fair-limits.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
+import type { Application } from '../state/applications/application.ts';
 import { ownerOfTopic } from '../state/applications/grants.ts';
 import { partyOf } from '../state/applications/ownership.ts';
 import { ownerOfGroup } from '../state/applications/topic-access.ts';
 import type { MetadataState } from '../state/state.ts';
 import { SESSION_LIMITS } from './limits.ts';
-import { unreachable } from '../primitives/assert.ts';
 
 type ClientNames = {
   readonly application: string | null;
   readonly consumer: { readonly consumerGroup: string } | null;
 };
 
+const partyOfConsumers = (state: MetadataState, cluster: string, consumerGroup: string): string =>
+  `consumers ${partyOf(ownerOfGroup(state, cluster, consumerGroup))}`;
+
 /**
  * A consumer counts towards the owner of its consumer group, and a producer towards the application that it names. The
- * listener has checked both against the scope of the client's token.
+ * listener has checked both against the scope of the client's token. An application's producers and consumers are two
+ * parties, so that its producers cannot keep its own consumers out.
  */
 export const partyOfClient = (
   state: MetadataState,
   cluster: string,
   { application, consumer }: ClientNames,
 ): string =>
-  partyOf(
-    consumer === null
-      ? state.applications.get(`${cluster}/${application ?? ''}`)
-      : ownerOfGroup(state, cluster, consumer.consumerGroup),
-  );
+  consumer === null
+    ? `producers ${partyOf(state.applications.get(`${cluster}/${application ?? ''}`))}`
+    : partyOfConsumers(state, cluster, consumer.consumerGroup);
 
-/** No application has this key, because it lacks a cluster. */
-const BROKERS = 'brokers';
+export const partyOfPoll = (state: MetadataState, { cluster, consumerGroup }: AllocationPoll): string =>
+  partyOfConsumers(state, cluster, consumerGroup);
+
+/**
+ * Callers of the RocketMQ listener have no token, and may name any application's topics. So they are parties of their
+ * own, and never add to the use of that application's sessions.
+ */
+export const partyOfLibrary = (owner: Application | null | undefined): string => `library ${partyOf(owner)}`;
 
 /** A producer of the Java library names no application, so it counts towards the owner of its first topic. */
 export function partyOfJavaCaller(state: MetadataState, caller: JavaCaller): string {
-  if (caller.role === 'broker') return BROKERS;
+  if (caller.role === 'broker') return `broker ${caller.address}`;
   const { role, cluster, group, topics } = caller;
-  return partyOf(
+  return partyOfLibrary(
     role === 'producer'
       ? ownerOfTopic(state, cluster, topics[0] ?? '')?.application
       : ownerOfGroup(state, cluster, group),
@@ -48,9 +57,9 @@ export function partyOfRequest(state: MetadataState, request: SessionRequest): s
     case 'clientSession':
       return partyOfClient(state, request.cluster, request.report);
     case 'allocationPoll':
-      return partyOf(ownerOfGroup(state, request.cluster, request.consumerGroup));
+      return partyOfPoll(state, request);
     case 'rateShares':
-      return request.caller === undefined ? partyOf(null) : partyOfJavaCaller(state, request.caller);
+      return request.caller === undefined ? partyOfLibrary(null) : partyOfJavaCaller(state, request.caller);
     case 'javaCallers':
     case 'clientList':
       return partyOf(null);
@@ -64,8 +73,8 @@ export type ClientUse = { readonly party: string; readonly clients: number; read
 
 /** `Holder` is a session or a polled list. */
 export class ClientQuota<Holder> {
-  readonly #clients = new FairQuota<Holder>();
-  readonly #bytes = new FairQuota<Holder>();
+  readonly #clients = new FairQuota<Holder>(SESSION_LIMITS.clients);
+  readonly #bytes = new FairQuota<Holder>(SESSION_LIMITS.bytes);
   readonly #evict: (holder: Holder, refusal: Result<never>) => void;
 
   /** `evict` has to end the holder, and to release it. */
@@ -86,10 +95,9 @@ export class ClientQuota<Holder> {
     const evictions = new Set<Holder>();
     for (const { quota, growth, limit } of needs) {
       const producersLimit = SESSION_LIMITS.shareOpenToProducers * limit;
-      const isKeptForConsumers =
-        isNewProducer &&
-        quota.used + growth > producersLimit &&
-        !quota.isWithinEqualShare(party, growth, producersLimit);
+      // An application with few producers does not pay for another's excess, which consumers can reclaim by eviction.
+      const counted = quota.isProtected(party, growth) ? quota.protectedUse : quota.used;
+      const isKeptForConsumers = isNewProducer && counted + growth > producersLimit;
       const holders = isKeptForConsumers ? null : quota.evictionsFor(party, growth, limit);
       if (holders === null) return this.#refusal();
       for (const holder of holders) evictions.add(holder);

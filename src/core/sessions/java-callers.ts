@@ -3,15 +3,23 @@
  * library or broker hook. The weekly report, `pollux doctor` and the alert `sendsRefused` use this list.
  */
 import type { HeardCaller, JavaCaller } from '../leader/session-requests.ts';
-import { JAVA_CALLER_LIMITS, SESSION_LIMITS } from './limits.ts';
 import { FairQuota, takeFairly } from '../primitives/fair-limits.ts';
+import type { MetadataState } from '../state/state.ts';
 import { partyOfJavaCaller } from './client-quota.ts';
-import { type MetadataState } from '../state/state.ts';
+import { JAVA_CALLER_LIMITS, SESSION_LIMITS } from './limits.ts';
+
+type Heard = {
+  readonly caller: JavaCaller;
+  readonly party: string;
+  /** The size of the caller's row. It is measured once, so that a list need not encode the rows that it leaves out. */
+  readonly bytes: number;
+  readonly atMs: number;
+};
 
 export class JavaCallers {
   /** The callers, keyed by client id. The map is ordered by each caller's last request, the oldest first. */
-  readonly #heard = new Map<string, { readonly caller: JavaCaller; readonly atMs: number }>();
-  readonly #quota = new FairQuota<string>();
+  readonly #heard = new Map<string, Heard>();
+  readonly #quota = new FairQuota<string>(JAVA_CALLER_LIMITS.callers);
   readonly #state: () => MetadataState;
 
   constructor(state: () => MetadataState) {
@@ -22,25 +30,26 @@ export class JavaCallers {
     this.#expire(nowMs);
     const party = partyOfJavaCaller(this.#state(), caller);
     const isKnown = this.#heard.delete(client);
-    const evictions = isKnown ? [] : this.#quota.evictionsFor(party, 1, JAVA_CALLER_LIMITS.callers);
+    const evictions = isKnown ? [] : this.#quota.evictionsFor(party);
     if (evictions === null) return;
     for (const evicted of evictions) this.#forget(evicted);
     this.#quota.set(client, party);
-    this.#heard.set(client, { caller, atMs: nowMs });
+    const bytes = JSON.stringify({ ...caller, client, heardMsAgo: JAVA_CALLER_LIMITS.keptMs }).length;
+    this.#heard.set(client, { caller, party, bytes, atMs: nowMs });
   }
 
   list(of: 'brokers' | 'clients', nowMs: number): HeardCaller[] {
     this.#expire(nowMs);
-    const rows = [...this.#heard]
-      .filter(([, { caller }]) => (caller.role === 'broker') === (of === 'brokers'))
-      .map(([client, { caller, atMs }]): HeardCaller => ({ ...caller, client, heardMsAgo: nowMs - atMs }));
-    return takeFairly(
-      rows,
-      SESSION_LIMITS.listBytes,
-      // One broker's long list of refused sends must not hide the other brokers.
-      (row) => (row.role === 'broker' ? row.address : partyOfJavaCaller(this.#state(), row)),
-      (row) => JSON.stringify(row).length,
+    const asked = [...this.#heard].filter(
+      ([, { caller }]) => (caller.role === 'broker') === (of === 'brokers'),
     );
+    const listed = takeFairly(
+      asked,
+      SESSION_LIMITS.listBytes,
+      ([, { party }]) => party,
+      ([, { bytes }]) => bytes,
+    );
+    return listed.map(([client, { caller, atMs }]) => ({ ...caller, client, heardMsAgo: nowMs - atMs }));
   }
 
   clear(): void {

@@ -8,8 +8,8 @@ export const SESSION_LIMITS = {
   bytesOpenToNewClients: 12 * 1024 * 1024,
   /**
    * Producers get a session only while less than this fraction of the limits on clients and bytes is used. That leaves
-   * room for consumers; producers also work without a session. An application that uses less than an equal share of this
-   * fraction is exempt.
+   * room for consumers; producers also work without a session. For an application with few producers, the excess of
+   * the largest applications does not count.
    */
   shareOpenToProducers: 0.6,
   /** Per consumer group: the sum of all members' topics, and the number of queues. Both bound the time of a rebalance. */

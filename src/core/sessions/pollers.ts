@@ -57,6 +57,7 @@ export class Pollers {
    * again.
    */
   readonly #absences = new Map<string, { readonly times: number; untilMs: number | null }>();
+  #hasLostLists = false;
 
   constructor(topic: string) {
     this.topic = topic;
@@ -130,7 +131,15 @@ export class Pollers {
     return byMember;
   }
 
+  remove(list: PolledList): void {
+    this.lists.delete(listKey(list.members));
+    this.#hasLostLists = true;
+  }
+
+  /** Forgets the members of removed lists. It reads all lists, so it runs once for any number of removals. */
   forgetUnlisted(): void {
+    if (!this.#hasLostLists) return;
+    this.#hasLostLists = false;
     const listed = new Set(
       [...this.lists.values()].flatMap(({ members }) => members.map(({ member }) => member)),
     );

@@ -3,25 +3,33 @@
  * applications. The shares are only in the leader's memory, and a client keeps its last one while no leader answers.
  */
 import type { RateRequest } from '../leader/session-requests.ts';
+import { FairQuota } from '../primitives/fair-limits.ts';
 import { type Ownership, ownershipOf } from '../state/applications/ownership.ts';
 import type { Command } from '../state/command.ts';
 import { isGroupOnRocketmq, isTopicOnRocketmq } from '../state/rocketmq/kind-queries.ts';
 import type { MetadataState } from '../state/state.ts';
 import { type RateShare, REPORT_LIMITS } from '../streams/session-messages.ts';
+import { partyOfLibrary } from './client-quota.ts';
 import { RATE_LIMITS, SESSION_LIMITS } from './limits.ts';
 import { type PoolMember, RatePool, termsOf } from './rate-pool.ts';
-import { FairQuota } from '../primitives/fair-limits.ts';
 
 export type RateClient = Omit<RateRequest, 'type'> & {
   /** The time after which the client reports again at the latest. */
   readonly withinMs: number;
   readonly application?: string;
+  /** The party of the client's session. A client without a session counts towards the owner of each topic or group. */
+  readonly party?: string;
   /** Set for a caller of the RocketMQ listener, which gets shares only for RocketMQ's topics and consumer groups. */
   readonly isRocketmqClient?: true;
 };
 
 /** A client's membership in the pool of the topic or consumer group `name`. */
-type Place = { readonly name: string; readonly poolKey: string; readonly pool: RatePool; readonly member: PoolMember };
+type Place = {
+  readonly name: string;
+  readonly poolKey: string;
+  readonly pool: RatePool;
+  readonly member: PoolMember;
+};
 type Client = { readonly places: Map<string, Place>; readonly heardMs: number };
 
 export class RateShares {
@@ -30,7 +38,10 @@ export class RateShares {
   readonly #clients = new Map<string, Client>();
   readonly #changed = new Set<string>();
   #ownership: Ownership | null = null;
-  readonly #quotas = { smoothed: new FairQuota<Place>(), limited: new FairQuota<Place>() };
+  readonly #quotas = {
+    smoothed: new FairQuota<Place>(RATE_LIMITS.members.smoothed),
+    limited: new FairQuota<Place>(RATE_LIMITS.members.limited),
+  };
   #calledMs = 0;
   #clockMs = 0;
 
@@ -119,7 +130,7 @@ export class RateShares {
 
   /** Null if no limit applies, or if there is no room for another member. */
   #placeOf(
-    { client, kind, clusters, isRocketmqClient, application: named }: RateClient,
+    { client, kind, clusters, isRocketmqClient, application: named, party: ofSession }: RateClient,
     name: string,
     former: Place | undefined,
   ): Place | null {
@@ -140,9 +151,9 @@ export class RateShares {
     const isOther =
       kind === 'topic' && this.#state().applications.has(`${owned.application.cluster}/${named}`);
     const application = (isOther && named) || owned.application.name;
-    const party = `${owned.application.cluster}/${application}`;
-    const sort = terms.limit === null ? 'smoothed' : 'limited';
-    const evictions = this.#quotas[sort].evictionsFor(party, 1, RATE_LIMITS.members[sort]);
+    const party = ofSession ?? partyOfLibrary(owned.application);
+    const quota = this.#quotas[terms.limit === null ? 'smoothed' : 'limited'];
+    const evictions = quota.evictionsFor(party);
     if (evictions === null) return null;
     for (const evicted of evictions) this.#evict(evicted);
     const pool = this.#pools.get(poolKey) ?? new RatePool(terms);
@@ -150,7 +161,7 @@ export class RateShares {
     pool.terms = terms;
     const member = { client, application, use: null, presentUntilMs: Number.NEGATIVE_INFINITY, share: 0 };
     const place = { name, poolKey, pool, member };
-    this.#quotas[sort].set(place, party);
+    quota.set(place, party);
     return place;
   }
 

@@ -15,6 +15,7 @@ import type {
   SessionRequest,
 } from '../leader/session-requests.ts';
 import { unreachable } from '../primitives/assert.ts';
+import { takeFairly } from '../primitives/fair-limits.ts';
 import { type ClusterName, type GroupKey, topicName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
@@ -29,6 +30,7 @@ import {
   type SessionAssignment,
   type SessionReport,
 } from '../streams/session-messages.ts';
+import { ClientQuota, type ClientUse, partyOfClient, partyOfPoll } from './client-quota.ts';
 import { perSecondOf, type RateMark, withMark } from './client-rate.ts';
 import { JavaCallers } from './java-callers.ts';
 import { POLL_LIMITS, SESSION_LIMITS } from './limits.ts';
@@ -36,15 +38,11 @@ import { listKey, type PolledList, Pollers } from './pollers.ts';
 import { RateShares } from './rate-shares.ts';
 import { type Enrolled, Roster } from './roster.ts';
 import { TopicNews } from './topic-news.ts';
-import { takeFairly } from '../primitives/fair-limits.ts';
-import { ClientQuota, type ClientUse, partyOfClient } from './client-quota.ts';
-import { partyOf } from '../state/applications/ownership.ts';
-import { ownerOfGroup } from '../state/applications/topic-access.ts';
 
 type Session = {
   readonly key: string;
   readonly cluster: ClusterName;
-  /** The application towards whose share of the limits the session counts. */
+  /** Whose share of the limits the session counts towards. */
   party: string;
   report: SessionReport;
   /** The consumer's group, and its entry in that group. Null for a producer. */
@@ -271,6 +269,7 @@ export class SessionRegistry {
       const client = {
         client: key,
         application: report.application,
+        party: session.party,
         kind,
         clusters: [cluster],
         names: isLeaving ? [] : names,
@@ -371,7 +370,6 @@ export class SessionRegistry {
     const { roster, pollers, list } = holder;
     this.#reply(list.waiting, refusal);
     this.#forget(roster, pollers, list);
-    pollers.forgetUnlisted();
   }
 
   #end(session: Session): void {
@@ -386,7 +384,7 @@ export class SessionRegistry {
   #forget(roster: Roster, pollers: Pollers, list: PolledList): void {
     const polled = this.#polled.get(list);
     if (polled !== undefined) this.#quota.release(polled);
-    pollers.lists.delete(listKey(list.members));
+    pollers.remove(list);
     this.#toRebalance.add(roster);
   }
 
@@ -414,16 +412,12 @@ export class SessionRegistry {
    * request. If they would get different answers, the answer is held to tell them apart: a preview waits for it, while
    * a consumer times out and polls again.
    */
-  #poll(
-    requester: Requester,
-    { cluster, consumerGroup, topic, members }: AllocationPoll,
-    nowMs: number,
-  ): void {
+  #poll(requester: Requester, poll: AllocationPoll, nowMs: number): void {
+    const { cluster, consumerGroup, topic, members } = poll;
     const key = listKey(members);
     const known = this.#rosters.get(rosterKey(cluster, consumerGroup))?.pollers.get(topic)?.lists.get(key);
     const bytes = known?.bytes ?? JSON.stringify(members).length + this.#grantBytes(cluster, topic);
-    const party = partyOf(ownerOfGroup(this.#context.state(), cluster, consumerGroup));
-    const use = { party, clients: members.length, bytes };
+    const use = { party: partyOfPoll(this.#context.state(), poll), clients: members.length, bytes };
     const room = known === undefined ? this.#makeRoom(use, false) : accepted(null);
     if (!room.ok) {
       this.#reply(requester, room);
@@ -491,14 +485,13 @@ export class SessionRegistry {
   }
 
   #sweepPollers(roster: Roster, pollers: Pollers, nowMs: number): void {
-    const listsBefore = pollers.lists.size;
     for (const list of pollers.lists.values()) {
       if (this.#silentMs(list, nowMs) < POLL_LIMITS.previewHoldMs) continue;
       this.#reply(list.waiting, WHOLE_TOPIC);
       list.waiting = null;
       if (this.#silentMs(list, nowMs) >= POLL_LIMITS.silenceMs) this.#forget(roster, pollers, list);
     }
-    if (pollers.lists.size < listsBefore) pollers.forgetUnlisted();
+    pollers.forgetUnlisted();
     if (pollers.endAbsences(nowMs)) this.#toRebalance.add(roster);
     if (pollers.lists.size === 0) roster.pollers.delete(pollers.topic);
   }

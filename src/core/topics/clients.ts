@@ -1,16 +1,16 @@
 /** Makes the rows of RocketMQ's producers and consumers for `GET /v1/clients` from samples. */
 import type { ClientList, ClientRow } from '../leader/session-requests.ts';
+import { takeFairly } from '../primitives/fair-limits.ts';
 import type { Refusal } from '../primitives/refusal.ts';
 import { pushTo } from '../routing/allocate.ts';
 import { assignByIdc, type RocketmqQueue } from '../routing/library-assignment.ts';
+import { type Ownership, partyOf } from '../state/applications/ownership.ts';
 import { RETRY_PREFIX } from '../state/rocketmq/topic-queries.ts';
 import { markOf } from '../streams/client-ids.ts';
 import { ALLOCATION_RULE, type QueueSet } from '../streams/session-messages.ts';
 import { type Declaration, type JoinedGroup, type JoinedMember, joinGroups } from './consumer-groups.ts';
 import { GOVERNANCE_LIMITS } from './limits.ts';
 import type { Aged, SetSample } from './samples.ts';
-import { takeFairly } from '../primitives/fair-limits.ts';
-import { type Ownership, partyOf } from '../state/applications/ownership.ts';
 
 export type ClientQuery = {
   readonly cluster?: string | undefined;

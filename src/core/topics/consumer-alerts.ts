@@ -7,20 +7,20 @@
 import { alertId } from '../alerts/board.ts';
 import { type IdcLoss, isLostMember } from '../alerts/idc-losses.ts';
 import type { SampledAlert } from '../leader/session-requests.ts';
+import { abridged } from '../primitives/bounded-text.ts';
 import { commandLine } from '../primitives/command-line.ts';
 import { counted, runsText } from '../primitives/figure-text.ts';
 import { groupKey, type SiteName } from '../primitives/identifiers.ts';
 import { firstNames, sum } from '../primitives/lists.ts';
 import { visibleText } from '../primitives/visible-text.ts';
 import { pushTo } from '../routing/allocate.ts';
+import { type Ownership, ownershipOf } from '../state/applications/ownership.ts';
 import { RETRY_PREFIX } from '../state/rocketmq/topic-queries.ts';
 import type { GroupPart, JoinedGroup, JoinedMember } from './consumer-groups.ts';
 import { TAKEOVER_TEXTS } from './flows/lost-idcs.ts';
+import { limited } from './limited-alerts.ts';
 import { GOVERNANCE_LIMITS } from './limits.ts';
 import type { SampledQueue } from './samples.ts';
-import { abridged } from '../primitives/bounded-text.ts';
-import { limited } from './limited-alerts.ts';
-import { type Ownership, ownershipOf } from '../state/applications/ownership.ts';
 
 /** The most names that one message lists. */
 const ITEMS_NAMED = 8;
@@ -125,7 +125,10 @@ export class ConsumerAlerts {
     this.#losses = losses;
     const byName = new Map<string, SampledAlert[]>();
     for (const alert of groups.flatMap((group) => this.#ofGroup(group)))
-      pushTo(byName, alert.name, { ...alert, message: abridged(visibleText(alert.message), LONGEST_MESSAGE) });
+      pushTo(byName, alert.name, {
+        ...alert,
+        message: abridged(visibleText(alert.message), LONGEST_MESSAGE),
+      });
     return [...byName.values()].flatMap((alerts) => limited(alerts, this.#ownership()));
   }
 

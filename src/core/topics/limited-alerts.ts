@@ -23,7 +23,10 @@ export function partyOfAlert(ownership: Ownership, { subject }: AlertFinding): s
  * Caps the number of alerts with one name. The last one kept says how many were omitted. Alerts about brokers belong to
  * no application, and need no `ownership`.
  */
-export function limited<Found extends AlertFinding>(alerts: readonly Found[], ownership?: Ownership): Found[] {
+export function limited<Found extends AlertFinding>(
+  alerts: readonly Found[],
+  ownership?: Ownership,
+): Found[] {
   const idOf = ({ name, subject }: Found): string => alertId(name, subject);
   const shown = takeFairly(alerts.toSorted(byText(idOf)), GOVERNANCE_LIMITS.alertsPerName, (alert) =>
     ownership === undefined ? partyOf(null) : partyOfAlert(ownership, alert),

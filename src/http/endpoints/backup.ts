@@ -5,6 +5,7 @@ import { RESTORE_COMMAND_TYPES, type RestoreCommand } from '../../backup/restore
 import { restoresRedisGroup } from '../../backup/server-tests.ts';
 import type { ServerTest } from '../../contract/backup.ts';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
+import { auditedName } from '../../core/access/audit.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
 import { allowingCollisions } from '../../core/state/broker-names/collisions.ts';
@@ -12,7 +13,6 @@ import { type Command, commandSchema } from '../../core/state/command.ts';
 import { accountsOf, type ServerAccounts, SHARED_ACCOUNTS } from '../../core/state/groups/accounts.ts';
 import { type HttpListenerPorts, propose, readBarrier, serve, serveBody } from '../endpoint.ts';
 import { requireServers } from './group-access.ts';
-import { auditedName } from '../../core/access/audit.ts';
 
 /** The backups that each listener is sending. They are limited, because each keeps its view of the state in memory. */
 const SENDING = new WeakMap<HttpListenerPorts, Set<Readable>>();
@@ -68,8 +68,13 @@ async function testServers(ports: HttpListenerPorts, commands: readonly Command[
   );
   const answer = accepted({ refusals: [], servers: await Promise.all(tests) });
   // Unlike other plans, this one is audited, because the caller chooses the addresses at which the node logs in.
-  const addresses = groups.flatMap(({ replicas }) => replicas.map(({ endpoints }) => auditedName(endpoints.client)));
-  const audited = { outcome: 'done', reason: `tested the logins at ${addresses.join(', ') || 'no server'}` } as const;
+  const addresses = groups.flatMap(({ replicas }) =>
+    replicas.map(({ endpoints }) => auditedName(endpoints.client)),
+  );
+  const audited = {
+    outcome: 'done',
+    reason: `tested the logins at ${addresses.join(', ') || 'no server'}`,
+  } as const;
   return { ...answer, lookedOnly: true, audited } as const;
 }
 

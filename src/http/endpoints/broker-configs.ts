@@ -1,5 +1,6 @@
 /** Has the governance worker read and compare RocketMQ's brokers, for `pollux doctor` and for the plans of moves. */
 import { type AnswerOf, ENDPOINTS } from '../../contract/endpoints.ts';
+import { permitsAll } from '../../core/access/roles.ts';
 import type { BrokerToRead } from '../../core/broker-config/running-brokers.ts';
 import type { GroupName } from '../../core/primitives/identifiers.ts';
 import { sortedBy, sum } from '../../core/primitives/lists.ts';
@@ -11,7 +12,6 @@ import type { SetToRead } from '../../core/topics/details.ts';
 import { inSlices, mapInSteps } from '../../platform/turns.ts';
 import type { Caller, HttpListenerPorts } from '../endpoint.ts';
 import type { SetMove } from './plan-warnings.ts';
-import { permitsAll } from '../../core/access/roles.ts';
 
 const labelOf = ({ name }: BrokerSet, { id, address }: Broker): string =>
   `broker ${id} of ${name} (${address})`;
@@ -41,7 +41,10 @@ function setToRead(state: MetadataState, name: GroupName): SetToRead[] {
 const seesDetails = (caller: Caller | null): boolean =>
   caller !== null && permitsAll(caller.grant, ENDPOINTS.brokerSetDetails.permission);
 
-export async function checkBrokerConfigs({ nodeApi, governance }: HttpListenerPorts, caller: Caller | null): Promise<AnswerOf<'checks'>['brokerSettings']> {
+export async function checkBrokerConfigs(
+  { nodeApi, governance }: HttpListenerPorts,
+  caller: Caller | null,
+): Promise<AnswerOf<'checks'>['brokerSettings']> {
   const state = nodeApi.state();
   const names = [...new Set([...state.brokerSets.keys(), ...state.namedSets.keys()])];
   const sets = (await inSlices(mapInSteps(names, (name) => setToRead(state, name)))).flat();

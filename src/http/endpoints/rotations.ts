@@ -126,7 +126,9 @@ async function planRotation(
   if (!reply.ok) return reply;
   if (reply.value.kind !== 'rotationPlan') return unexpectedReply('rotationPlan', reply.value);
   const plan = planView(nodeApi.state(), terms, reply.value);
-  plan.warnings.unshift(...(await lockoutWarnings(ports, caller, setMovesOf(nodeApi.state(), reply.value.rows))));
+  plan.warnings.unshift(
+    ...(await lockoutWarnings(ports, caller, setMovesOf(nodeApi.state(), reply.value.rows))),
+  );
   const interrupted = await inSlices(interruptedTopics(nodeApi.state()));
   const sets = new Set(
     reply.value.rows.flatMap(({ group, isBrokerSet }) => (isBrokerSet ? keyParts(group).group : [])),
@@ -150,7 +152,9 @@ export const rotationPlan = serveBody(
   ENDPOINTS.rotationPlan,
   async ({ body: { allowMissingNode, ...body }, caller, ports }) => {
     const current = await readBarrier(ports);
-    const plan = current.ok ? await planRotation(ports, caller, termsOf(ports.nodeApi.state(), body)) : current;
+    const plan = current.ok
+      ? await planRotation(ports, caller, termsOf(ports.nodeApi.state(), body))
+      : current;
     if (plan.ok && !allowMissingNode) plan.value.obstacles.push(...missingNodes(ports));
     return plan;
   },

@@ -79,7 +79,9 @@ function displacedWarnings(state: MetadataState, idc: Drill['idc'], moved: reado
     .map(keyParts);
   return [...new Set(left.map(({ cluster }) => cluster))].map((cluster) => {
     const names = left.flatMap((one) => (one.cluster === cluster ? one.group : []));
-    const command = commandLine('idc return', [idc, ...names.slice(0, LIMITS.groupsPerNamedDrill)], { cluster });
+    const command = commandLine('idc return', [idc, ...names.slice(0, LIMITS.groupsPerNamedDrill)], {
+      cluster,
+    });
     return `This return leaves out ${counted(names.length, 'master')} that a failover took out of ${idc}. For that move back, run: ${command}`;
   });
 }
@@ -139,7 +141,11 @@ export const drillGet = serve(ENDPOINTS.drillGet, async ({ parameters: { id }, p
     : accepted(drillDetailView(state, drill));
 });
 
-async function planDrill(ports: HttpListenerPorts, caller: Caller | null, request: Extract<ClientRequest, { type: 'drillPlan' }>) {
+async function planDrill(
+  ports: HttpListenerPorts,
+  caller: Caller | null,
+  request: Extract<ClientRequest, { type: 'drillPlan' }>,
+) {
   const reply = await ports.nodeApi.submit(request);
   if (!reply.ok) return reply;
   if (reply.value.kind !== 'drillPlan') return unexpectedReply('drillPlan', reply.value);
@@ -148,7 +154,9 @@ async function planDrill(ports: HttpListenerPorts, caller: Caller | null, reques
   const planned = reply.value.rows.map(({ group }) => group);
   const warnings = [
     ...(await lockoutWarnings(ports, caller, moves)),
-    ...(request.kind === 'evacuation' ? switchOffWarnings(reply.value.rows) : displacedWarnings(ports.nodeApi.state(), request.idc, planned)),
+    ...(request.kind === 'evacuation'
+      ? switchOffWarnings(reply.value.rows)
+      : displacedWarnings(ports.nodeApi.state(), request.idc, planned)),
     ...brokerSetWarnings(ports.nodeApi.state(), moves),
   ];
   return accepted(warnings.length === 0 ? plan : { ...plan, warnings });

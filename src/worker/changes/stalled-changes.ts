@@ -3,8 +3,9 @@ import { type AlertFinding, alertId } from '../../core/alerts/board.ts';
 import { commandLine, DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
 import { parseGroupKey } from '../../core/primitives/identifiers.ts';
 import { firstNames } from '../../core/primitives/lists.ts';
+import type { Ownership } from '../../core/state/applications/ownership.ts';
 import type { QueueChangeView } from '../../core/state/topic-view.ts';
-import { GOVERNANCE_LIMITS } from '../../core/topics/limits.ts';
+import { limited } from '../../core/topics/limited-alerts.ts';
 import type { Feature, FeaturePorts } from '../feature.ts';
 import type { WatchedSet } from '../ports.ts';
 import type { QueueChangeDriver, WaitingChange } from './driver.ts';
@@ -47,14 +48,16 @@ const isOverdue = ({ change, phaseMs }: WaitingChange): boolean =>
 export class StalledChanges implements Feature {
   readonly #node: Node;
   readonly #driver: Pick<QueueChangeDriver, 'waiting'>;
+  readonly #ownership: () => Ownership;
   /**
    * False once this worker has cleared the alerts, so that it makes no calls to its node while no queues are changing.
    */
   #mayBeRaised = true;
 
-  constructor(node: Node, driver: Pick<QueueChangeDriver, 'waiting'>) {
+  constructor(node: Node, driver: Pick<QueueChangeDriver, 'waiting'>, ownership: () => Ownership) {
     this.#node = node;
     this.#driver = driver;
+    this.#ownership = ownership;
   }
 
   async tick(isLeader: boolean): Promise<void> {
@@ -70,10 +73,6 @@ export class StalledChanges implements Feature {
       const isInherited = one.isFirstPhaseSeen && raisedIds.has(alertId(finding.name, finding.subject));
       return isOverdue(one) || isInherited ? finding : [];
     });
-    await this.#node.setAlerts(
-      ['procedureStalled'],
-      findings.slice(0, GOVERNANCE_LIMITS.alertsPerName),
-      'topic',
-    );
+    await this.#node.setAlerts(['procedureStalled'], limited(findings, this.#ownership()), 'topic');
   }
 }

@@ -1,7 +1,7 @@
 /** What a chat message says: a title, and for each alert one line with a link to its page in the console. */
 import { entryOf } from '../../core/alerts/catalogue.ts';
-import { abridged } from '../../core/primitives/bounded-text.ts';
 import { OPERATORS, type WebhookCall } from '../../core/applications/notices.ts';
+import { abridged } from '../../core/primitives/bounded-text.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { sortedBy } from '../../core/primitives/lists.ts';
 import type { Notice } from '../../core/state/applications/notifications.ts';

@@ -13,8 +13,8 @@ import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { keyParts } from '../../core/primitives/identifiers.ts';
 import type { TopicState } from '../../core/state/topic-view.ts';
 import { declaredQueuesAt } from '../../core/state/topic-view.ts';
-import { limited } from '../../core/topics/limited-alerts.ts';
 import { LastingAlerts } from '../../core/topics/lasting.ts';
+import { limited } from '../../core/topics/limited-alerts.ts';
 import { GOVERNANCE_LIMITS } from '../../core/topics/limits.ts';
 import { failureText } from '../../core/topics/readings.ts';
 import type { Feature, FeaturePorts } from '../feature.ts';
@@ -96,7 +96,12 @@ export class SampleChecks implements Feature {
     if (alerts.length + raisedIds.size > 0)
       await node.setAlerts(
         NAMES,
-        NAMES.flatMap((name) => limited(alerts.filter((one) => one.name === name), applications())),
+        NAMES.flatMap((name) =>
+          limited(
+            alerts.filter((one) => one.name === name),
+            applications(),
+          ),
+        ),
       );
   }
 }

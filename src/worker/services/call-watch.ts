@@ -16,13 +16,13 @@ import {
   ServiceAlarms,
   type WatchedService,
 } from '../../core/applications/services/service-alarms.ts';
+import { takeFairly } from '../../core/primitives/fair-limits.ts';
 import { groupBy } from '../../core/primitives/lists.ts';
 import type { Result } from '../../core/primitives/refusal.ts';
 import { applicationKey } from '../../core/state/applications/application.ts';
 import { type Service, type ServiceHost, serviceHostKey } from '../../core/state/applications/service.ts';
 import type { Feature, FeaturePorts } from '../feature.ts';
 import { CommandPort } from './command-port.ts';
-import { takeFairly } from '../../core/primitives/fair-limits.ts';
 
 type Ports = Pick<FeaturePorts, 'applications' | 'onBug'> & {
   readonly node: Pick<FeaturePorts['node'], 'serviceHosts' | 'raisedIds' | 'setAlerts'>;

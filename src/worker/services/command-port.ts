@@ -7,10 +7,10 @@ import type { RuleChange } from '../../core/applications/services/rule-history.t
 import type { SentinelRules } from '../../core/applications/services/sentinel-rules.ts';
 import { type MetricLine, parseMetricLines } from '../../core/applications/services/traffic.ts';
 import { splitAddress } from '../../core/primitives/address.ts';
+import { abridgedName } from '../../core/primitives/bounded-text.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { ServiceHost } from '../../core/state/applications/service.ts';
 import type { AddressFilter } from '../../net/inbound/address-ranges.ts';
-import { abridgedName } from '../../core/primitives/bounded-text.ts';
 
 const rulesSchema = z.array(z.record(z.string(), z.unknown()));
 const basicInfoSchema = z.object({ machine: z.string() });

@@ -11,7 +11,12 @@ import {
   type RuleHistory,
   unrecognisedText,
 } from '../../core/applications/services/rule-history.ts';
-import { type HostTraffic, linesToKeep, type ServiceViews, trafficOf } from '../../core/applications/services/traffic.ts';
+import {
+  type HostTraffic,
+  linesToKeep,
+  type ServiceViews,
+  trafficOf,
+} from '../../core/applications/services/traffic.ts';
 import { type Service, type ServiceHost, serviceHostKey } from '../../core/state/applications/service.ts';
 import type { Feature, FeaturePorts } from '../feature.ts';
 import { isDoneWithin } from '../shared-results.ts';

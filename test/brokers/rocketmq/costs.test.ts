@@ -9,6 +9,7 @@ import { Attempt } from '../../../src/brokers/probe-attempt.ts';
 import { probeBrokerSet } from '../../../src/brokers/rocketmq/probe.ts';
 import { connectorOf } from '../../../src/brokers/rocketmq/requests.ts';
 import { GOVERNANCE_LIMITS } from '../../../src/core/topics/limits.ts';
+import type { SetSample } from '../../../src/core/topics/samples.ts';
 import { writersIn } from '../../../src/core/topics/writers.ts';
 import { ADMIN_REQUEST } from '../../../src/rocketmq/wire/codes.ts';
 import { idcLostAlert } from '../../core/alerts/idc-lost.ts';
@@ -17,7 +18,6 @@ import { closeListeners } from '../../http/listener-fixture.ts';
 import { workerParts } from '../../worker/sampling/worker-parts.ts';
 import { PLAIN } from './admin-broker.ts';
 import { commandsAt, twoSets } from './two-sets.ts';
-import { type SetSample } from '../../../src/core/topics/samples.ts';
 
 async function sampling(t: TestContext) {
   const sets = await twoSets(t);

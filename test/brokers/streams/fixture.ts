@@ -1,4 +1,5 @@
 /** Real servers as the masters of a fake node's two groups, with a monotonic clock that only the test moves. */
+
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
 import type { Redis } from 'ioredis';
@@ -9,6 +10,7 @@ import { streamMaintenance } from '../../../src/brokers/streams/maintenance.ts';
 import { streamRequests } from '../../../src/brokers/streams/requests.ts';
 import { consumerGroupName, incarnation, replicaId } from '../../../src/core/primitives/identifiers.ts';
 import { accepted } from '../../../src/core/primitives/refusal.ts';
+import { ownershipOf } from '../../../src/core/state/applications/ownership.ts';
 import type { BrokerGroup, Topic } from '../../../src/core/state/state.ts';
 import { systemTimers } from '../../../src/platform/clock.ts';
 import { derivePassword, KEEPER_USER, keeperRules } from '../../../src/redis/access-rules.ts';
@@ -127,6 +129,7 @@ export async function streamsFixture(t: TestContext, config: readonly string[] =
         logger,
         catalog: catalogOf(() => node.state()),
         timing: { ...MAINTENANCE_TIMING, ...timing },
+        applications: () => ownershipOf(node.state().applications.values()),
         onBug,
         nodeApi: Object.assign(node, { refresh: async () => undefined }),
       });

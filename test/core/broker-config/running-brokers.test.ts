@@ -134,7 +134,10 @@ test('a summary keeps the level of each finding, and names no user, setting or a
     { name: 'set-a', brokers: [broker(1, {}, withShop()), broker(2, wrong, NO_USERS)] },
     { name: 'set-b', brokers: [broker(3, {}, withShop()), broker(4, {}, refusing)] },
   ];
-  const lines = [...summariseSets(sets).map(({ level, text }) => `${level}: ${text}`), ...summariseMoves(sets)];
+  const lines = [
+    ...summariseSets(sets).map(({ level, text }) => `${level}: ${text}`),
+    ...summariseMoves(sets),
+  ];
   assert.deepEqual(
     lines.map((line) => line.replace(/ The details need an admin's token, [a-z ]+\.$/, '')),
     [

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { SessionRequest } from '../../../src/core/leader/session-requests.ts';
 import { SessionForwards } from '../../../src/core/node/session-forwards.ts';
+import { PROTECTED_SHARE } from '../../../src/core/primitives/fair-limits.ts';
 import { partyOfRequest } from '../../../src/core/sessions/client-quota.ts';
 import { JAVA_CALLER_LIMITS, RATE_LIMITS, SESSION_LIMITS } from '../../../src/core/sessions/limits.ts';
 import { RateShares } from '../../../src/core/sessions/rate-shares.ts';
@@ -52,7 +53,26 @@ test("an application's producers leave sessions for another's, and invented name
   const invented = Array.from({ length: 1_500 }, (_, number) =>
     world.report(reportOf(`i${number}`, { consumer: null, application: `invented-${number}` })),
   );
-  assert.equal(invented.filter((outcome) => outcome === 'ok').length, 1_000);
+  assert.equal(
+    invented.filter((outcome) => outcome === 'ok').length,
+    PROTECTED_SHARE * SESSION_LIMITS.clients,
+  );
+});
+
+test("many applications' producers leave room for consumers, also for those of the largest", () => {
+  const world = twoApplications();
+  assert.equal(fill(world, NOISY_PRODUCER), 3_000);
+  for (let number = 0; number < 2_500; number += 1) {
+    const application = `small-${number % 50}`;
+    world.node.store.applications.set(`${cluster}/${application}`, {
+      ...applicationOf(application, 'S4', []),
+      cluster,
+    });
+    world.report(reportOf(`p${number}`, { consumer: null, application }));
+  }
+  assert.equal(world.registry.figures().clients['producer'], SESSION_LIMITS.clients);
+  const consumers = Array.from({ length: 1_000 }, (_, number) => world.report(reportOf(`c${number}`)));
+  assert.deepEqual(new Set(consumers), new Set(['ok']));
 });
 
 test('at the limit of clients, the application with the most loses its newest', () => {
@@ -102,7 +122,15 @@ test("an application's Java clients do not hide another's", () => {
   const world = twoApplications();
   const note = (client: string, group: string): void => {
     const caller = { role: 'consumer group' as const, cluster, group, topics: [], calls: 1, slowCalls: 0 };
-    world.ask({ type: 'rateShares', client, kind: 'consumerGroup', clusters: [], names: [], rates: [], caller });
+    world.ask({
+      type: 'rateShares',
+      client,
+      kind: 'consumerGroup',
+      clusters: [],
+      names: [],
+      rates: [],
+      caller,
+    });
   };
   for (let number = 0; number < JAVA_CALLER_LIMITS.callers; number += 1)
     note(String(number).padStart(500, 'c'), 'billing');

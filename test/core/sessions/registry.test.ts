@@ -168,7 +168,8 @@ test('count and bytes are bounded, producers leave room for consumers, and silen
       count += 1;
     return count;
   };
-  assert.deepEqual([fill({ consumer: null }), fill({})], [3_000, 2_000]);
+  // The consumers take the 2,000 free places, and then evict producers until both have the same number.
+  assert.deepEqual([fill({ consumer: null }), fill({})], [3_000, 2_500]);
   assert.equal(world.report(reportOf('s0', { consumer: null })), 'ok');
   world.run(4_100);
   const topics = Array.from({ length: 1_024 }, (_, number) => String(number).padStart(125, 't'));

@@ -3,13 +3,13 @@ import { test } from 'node:test';
 import { alertId } from '../../../src/core/alerts/board.ts';
 import type { SampledAlert } from '../../../src/core/leader/session-requests.ts';
 import { consumerGroupName } from '../../../src/core/primitives/identifiers.ts';
+import { ownershipOf } from '../../../src/core/state/applications/ownership.ts';
 import { ConsumerAlerts } from '../../../src/core/topics/consumer-alerts.ts';
 import { type Declaration, joinGroups } from '../../../src/core/topics/consumer-groups.ts';
 import { GOVERNANCE_LIMITS } from '../../../src/core/topics/limits.ts';
+import { applicationOf } from '../state/applications/application-fixture.ts';
 import { BROKER_A, BROKER_B, CLUSTER, IDC_A, IDC_B } from '../state/broker-set-fixture.ts';
 import { member, type Scene, samplesOf } from './sample-fixture.ts';
-import { ownershipOf } from '../../../src/core/state/applications/ownership.ts';
-import { applicationOf } from '../state/applications/application-fixture.ts';
 
 const { confirmMs, samplePeriodMs, alertsPerName } = GOVERNANCE_LIMITS;
 const ONE = member('one', IDC_A, [BROKER_A]);
@@ -147,7 +147,9 @@ test('a queue without a reader names the lost IDC of its member', () => {
 });
 
 test("the alerts of abandoned groups do not hide that of an application's group", () => {
-  const abandoned = Array.from({ length: alertsPerName }, (_, nth) => samplesOf({ name: `abandoned-${nth}` }));
+  const abandoned = Array.from({ length: alertsPerName }, (_, nth) =>
+    samplesOf({ name: `abandoned-${nth}` }),
+  );
   const groups = joinGroups([...abandoned.flat(), ...samplesOf(HOLE)], []);
   const finder = new ConsumerAlerts(() => ownershipOf([OWNER]));
   finder.find(groups, new Set(), 0);

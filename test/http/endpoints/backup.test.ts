@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { afterEach, it } from 'node:test';
+import type { AuditEntry } from '../../../src/core/access/audit.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { accepted } from '../../../src/core/primitives/refusal.ts';
 import { addGroup, bootstrap, fence } from '../../core/state/ledger.ts';
+import { roomyGuard } from '../../net/inbound/roomy-guard.ts';
 import { eventually } from '../../support/eventually.ts';
 import { closeListeners, openListener } from '../listener-fixture.ts';
-import { roomyGuard } from '../../net/inbound/roomy-guard.ts';
-import { type AuditEntry } from '../../../src/core/access/audit.ts';
 
 afterEach(closeListeners);
 
@@ -28,11 +28,15 @@ it('audits the plan of a restore with the addresses at which the node logs in', 
     servers: { testTakeover: async () => ({ result: 'accepted', detail: '' }) } as never,
   });
   const step = addGroup('saved', 7_201, { preferredMaster: null, restored: { rank: 1, lineages: [] } });
-  const answer = await fetch('/v1/restore', { body: { tierId: node.store.tierId, steps: [step], testOnly: true } });
+  const answer = await fetch('/v1/restore', {
+    body: { tierId: node.store.tierId, steps: [step], testOnly: true },
+  });
   assert.equal(answer.status, 200, await answer.text());
   assert.deepEqual(
     lines.map(({ target, outcome, reason }) => `${target} | ${outcome} | ${reason}`),
-    ['/v1/restore testOnly=true | done | tested the logins at 127.0.0.1:7201, 127.0.0.1:7202, 127.0.0.1:7203'],
+    [
+      '/v1/restore testOnly=true | done | tested the logins at 127.0.0.1:7201, 127.0.0.1:7202, 127.0.0.1:7203',
+    ],
   );
 });
 

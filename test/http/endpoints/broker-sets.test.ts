@@ -1,11 +1,14 @@
 import assert from 'node:assert/strict';
 import { afterEach, describe, it } from 'node:test';
 import { ENDPOINTS } from '../../../src/contract/endpoints.ts';
+import type { Role } from '../../../src/core/access/roles.ts';
 import { aboutBrokerSet } from '../../../src/core/alerts/subject.ts';
 import { groupKey, nodeName } from '../../../src/core/primitives/identifiers.ts';
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
 import { PLUG_IN_LEVEL } from '../../../src/core/state/rocketmq/broker-set-state.ts';
+import { grantSchema } from '../../../src/core/state/state.ts';
 import { brokerFactText } from '../../../src/reports/details.ts';
+import type { GovernancePort } from '../../../src/worker/governance-port.ts';
 import {
   addressOf,
   alterSyncStateSet,
@@ -19,12 +22,9 @@ import {
   registration,
 } from '../../core/state/broker-set-fixture.ts';
 import { alertOf } from '../../support/alerts.ts';
+import { IDLE_GOVERNANCE } from '../fake-governance.ts';
 import { type FakeNode, fakeNode, must } from '../fake-node.ts';
 import { closeListeners, openListener } from '../listener-fixture.ts';
-import { IDLE_GOVERNANCE } from '../fake-governance.ts';
-import { type GovernancePort } from '../../../src/worker/governance-port.ts';
-import { type Role } from '../../../src/core/access/roles.ts';
-import { grantSchema } from '../../../src/core/state/state.ts';
 
 afterEach(closeListeners);
 
@@ -247,7 +247,8 @@ describe('broker sets', () => {
           await (await fetch(page, { token: role !== null })).text();
         return asked.splice(0);
       };
-      for (const role of ['admin', 'operator'] as const) assert.deepEqual(await detailsFor(role), [true, true]);
+      for (const role of ['admin', 'operator'] as const)
+        assert.deepEqual(await detailsFor(role), [true, true]);
       for (const role of [null, 'reader'] as const) assert.deepEqual(await detailsFor(role), [false, false]);
       for (const role of ['owner', 'operator'] as const)
         assert.deepEqual(await detailsFor(role, ['default/shop']), [false, false]);

@@ -7,6 +7,7 @@ import { must, unreachable } from '../../../src/core/primitives/assert.ts';
 import { consumerGroupName, siteName, topicName } from '../../../src/core/primitives/identifiers.ts';
 import type { Result } from '../../../src/core/primitives/refusal.ts';
 import { refused } from '../../../src/core/primitives/refusal.ts';
+import { ownershipOf } from '../../../src/core/state/applications/ownership.ts';
 import type { Command } from '../../../src/core/state/command.ts';
 import { findTopic } from '../../../src/core/state/queries.ts';
 import type { NextTopicChangePhase } from '../../../src/core/state/tier/topic-changes.ts';
@@ -254,7 +255,11 @@ export class ConsumerLife {
         timing: { ...MAINTENANCE_TIMING, ...MAINTENANCE_TIMES },
         openConnection: modelConnections(timers, tier.servers, name),
       };
-      const maintenance = streamMaintenance({ ...ports, onBug: (error) => world.fail(error) });
+      const maintenance = streamMaintenance({
+        ...ports,
+        applications: () => ownershipOf([]),
+        onBug: (error) => world.fail(error),
+      });
       const driver = new QueueChangeDriver({
         ...ports,
         mirror,

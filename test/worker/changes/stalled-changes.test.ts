@@ -2,11 +2,13 @@
  * Sets up the real `QueueChangeDriver` and `StalledChanges` with one queue change, whose rounds and commits the test
  * controls.
  */
+
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { setImmediate as turn } from 'node:timers/promises';
 import { type AlertFinding, alertId } from '../../../src/core/alerts/board.ts';
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
+import { ownershipOf } from '../../../src/core/state/applications/ownership.ts';
 import { QueueChangeDriver } from '../../../src/worker/changes/driver.ts';
 import { StalledChanges } from '../../../src/worker/changes/stalled-changes.ts';
 
@@ -60,6 +62,7 @@ function rig() {
     const stalled = new StalledChanges(
       node as unknown as ConstructorParameters<typeof StalledChanges>[0],
       driver,
+      () => ownershipOf([]),
     );
     return async (seconds: number): Promise<string> => {
       for (let second = 0; second < seconds; second += 1, world.nowMs += 1_000) {

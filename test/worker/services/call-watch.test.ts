@@ -28,7 +28,11 @@ async function measure(
   const all = Object.keys(services).map((name) => ({ ...paying, name }));
   const now = { monotonicMs: 0, wallMs: 0 };
   const watch = new CallWatch({
-    node: { serviceHosts: async () => hosts, raisedIds: async () => new Set(), setAlerts: async () => undefined },
+    node: {
+      serviceHosts: async () => hosts,
+      raisedIds: async () => new Set(),
+      setAlerts: async () => undefined,
+    },
     brokers: { clock: { now: () => now }, isServiceAddress: () => true },
     applications: () => ({ all }),
     onBug: assert.ifError,
@@ -75,7 +79,10 @@ test('the passed calls of a resource that another host blocks are kept', async (
 });
 
 test("one service's blocked resources leave room in the metrics for another's", async (t) => {
-  const services = { noisy: [many('a', { oneMinuteBlock: 9 })], quiet: [[{ resource: 'pay', oneMinuteBlock: 1 }]] };
+  const services = {
+    noisy: [many('a', { oneMinuteBlock: 9 })],
+    quiet: [[{ resource: 'pay', oneMinuteBlock: 1 }]],
+  };
   const measured = await measure(t, services, 10);
   assert.deepEqual(
     measured.map((resources) => resources.length),

@@ -27,6 +27,7 @@ import type {
 } from '../../../core/topics/samples.ts';
 import { ABSENT_GROUP } from '../../../core/topics/samples.ts';
 import type { StreamsTask } from '../../host.ts';
+import { sampledName } from '../../sampled-names.ts';
 import { countReply, measure, queueCountOn } from '../catalog.ts';
 import { STREAM_LIMITS } from '../limits.ts';
 import { allOf, integerReply, type MasterSession, script, textReply } from '../master-session.ts';
@@ -41,7 +42,6 @@ import {
   streamsReply,
 } from './scripts.ts';
 import { type Unread, UnreadCounter } from './unread-counter.ts';
-import { sampledName } from '../../sampled-names.ts';
 
 type Ports = {
   readonly session: MasterSession;

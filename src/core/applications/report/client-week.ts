@@ -1,6 +1,7 @@
 /** What producers and consumers did in the last week. Clients come and go, so their figures are summed by day. */
 
 import type { ClientRow, HeardCaller } from '../../leader/session-requests.ts';
+import { FairQuota } from '../../primitives/fair-limits.ts';
 import { counted, durationText } from '../../primitives/figure-text.ts';
 import { type FindingKind, WEEK_MS } from '../../primitives/finding-kinds.ts';
 import { sum } from '../../primitives/lists.ts';
@@ -12,7 +13,6 @@ import type { SetSample } from '../../topics/samples.ts';
 import { writersIn } from '../../topics/writers.ts';
 import type { WeighedFinding } from './findings.ts';
 import { WEEKLY_LIMITS } from './limits.ts';
-import { FairQuota } from '../../primitives/fair-limits.ts';
 
 export type VersionRule = { readonly oldest?: string | undefined; readonly barred: readonly string[] };
 export type VersionRules = Readonly<Record<'sdk' | 'rocketmq', VersionRule>>;
@@ -62,7 +62,7 @@ export class ClientWeek {
   readonly #rules: VersionRules;
   readonly #ownership: () => Ownership;
   readonly #tallies = new Map<string, Tally>();
-  readonly #quota = new FairQuota<string>();
+  readonly #quota = new FairQuota<string>(WEEKLY_LIMITS.tallies);
   /** Each session's totals when it was last listed. A new leader lists a session only after its next report. */
   readonly #sessions = new Map<string, Counts & { readonly wallMs: number }>();
 
@@ -158,7 +158,7 @@ export class ClientWeek {
     const key = `${subject.cluster}/${subject.role}/${subject.name}`;
     const known = this.#tallies.get(key);
     const party = this.#partyOf(subject.topics.length > 0 ? subject : (known ?? subject));
-    const evictions = known === undefined ? this.#quota.evictionsFor(party, 1, WEEKLY_LIMITS.tallies) : [];
+    const evictions = known === undefined ? this.#quota.evictionsFor(party) : [];
     if (evictions === null) return null;
     for (const evicted of evictions) this.#forget(evicted);
     this.#quota.set(key, party);
@@ -180,7 +180,9 @@ export class ClientWeek {
   #partyOf({ cluster, role, name, topics }: Subject): string {
     const ownership = this.#ownership();
     const owned =
-      role === 'producer' ? ownership.ofTopic(cluster, topics[0] ?? '') : ownership.ofConsumerGroup(cluster, name);
+      role === 'producer'
+        ? ownership.ofTopic(cluster, topics[0] ?? '')
+        : ownership.ofConsumerGroup(cluster, name);
     return partyOf(owned?.application);
   }
 

@@ -1,4 +1,6 @@
 /** Turns the use of topics into findings, and sorts all findings by owner. */
+
+import { takeFairly } from '../../primitives/fair-limits.ts';
 import { durationText } from '../../primitives/figure-text.ts';
 import { FINDING_KINDS, type FindingKind, WEEK_MS } from '../../primitives/finding-kinds.ts';
 import { compareText } from '../../primitives/lists.ts';
@@ -9,7 +11,6 @@ import { type Ownership, partyOf } from '../../state/applications/ownership.ts';
 import type { TopicActivity } from '../../topics/flows/views.ts';
 import { WEEKLY_LIMITS } from './limits.ts';
 import type { OwnerFindings, ReportFilter, ReportFinding } from './views.ts';
-import { takeFairly } from '../../primitives/fair-limits.ts';
 
 /** `weight` orders findings of the same kind: the greater, the worse. */
 export type WeighedFinding = Omit<ReportFinding, 'application'> & {

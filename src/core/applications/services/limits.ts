@@ -7,8 +7,8 @@ export const SERVICE_LIMITS = {
   callTimeoutMs: 2_000,
   /** It fits the counters of 6,000 resources, which is the most that Sentinel guards. */
   answerBytes: 4 * 1024 * 1024,
-  /** A longer name of a resource is abridged. Every name that a rule may have fits, even if it consists of surrogate pairs. */
-  resourceCharacters: 400,
+  /** A longer name of a resource is abridged. Every name that a rule or a metric line may have fits. */
+  resourceCharacters: 500,
   /** The resources without a rule whose counters the leader keeps: of one host, and with blocked calls of one service. */
   unruledPerHost: 100,
   unruledPerService: 200,

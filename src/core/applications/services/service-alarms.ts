@@ -4,7 +4,9 @@
  */
 import { type AlertFinding, alertId } from '../../alerts/board.ts';
 import { SERVICE_ALERTS, type ServiceAlertName } from '../../alerts/service-alerts.ts';
+import { abridged } from '../../primitives/bounded-text.ts';
 import { commandLine } from '../../primitives/command-line.ts';
+import { takeFairly } from '../../primitives/fair-limits.ts';
 import { counted, durationText } from '../../primitives/figure-text.ts';
 import { firstNames } from '../../primitives/lists.ts';
 import { visibleText } from '../../primitives/visible-text.ts';
@@ -14,8 +16,6 @@ import { FLOW_LIMITS } from '../../topics/flows/limits.ts';
 import type { ResourceFigures, ServiceFigures } from './figures.ts';
 import { ruleOf } from './host-counts.ts';
 import { SERVICE_LIMITS } from './limits.ts';
-import { abridged } from '../../primitives/bounded-text.ts';
-import { takeFairly } from '../../primitives/fair-limits.ts';
 
 export const SERVICE_ALERT_NAMES = Object.keys(SERVICE_ALERTS) as ServiceAlertName[];
 

@@ -1,11 +1,12 @@
 /** Turns the metric lines of a service's hosts into what `GET /v1/services/NAME/traffic` answers. */
+
+import { detached } from '../../primitives/bounded-text.ts';
+import { takeFairly } from '../../primitives/fair-limits.ts';
+import { groupBy, sortedBy, sum } from '../../primitives/lists.ts';
 import type { Service, ServiceHost } from '../../state/applications/service.ts';
 import { SLOW_MS } from '../../streams/session-messages.ts';
 import { ruledResources } from './host-counts.ts';
 import { SERVICE_LIMITS } from './limits.ts';
-import { abridgedName, detached } from '../../primitives/bounded-text.ts';
-import { takeFairly } from '../../primitives/fair-limits.ts';
-import { groupBy, sortedBy, sum } from '../../primitives/lists.ts';
 
 type Calls = { passed: number; blocked: number; failed: number; slow: number };
 
@@ -40,7 +41,7 @@ export function parseMetricLines(text: string): MetricLine[] {
   // The lines of one resource share one copy of its name.
   const keptNames = new Map<string, string>();
   const keptName = (resource: string): string => {
-    const name = keptNames.get(resource) ?? detached(abridgedName(resource, SERVICE_LIMITS.resourceCharacters));
+    const name = keptNames.get(resource) ?? detached(resource);
     keptNames.set(resource, name);
     return name;
   };

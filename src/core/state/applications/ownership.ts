@@ -1,6 +1,12 @@
 /** Which application owns a topic or a consumer group, and whether one may be made without an application. */
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
-import { type Application, applicationKey, type Bounds, type RateLimits, type TopicGrants } from './application.ts';
+import {
+  type Application,
+  applicationKey,
+  type Bounds,
+  type RateLimits,
+  type TopicGrants,
+} from './application.ts';
 import { effectiveGrants } from './approved-grants.ts';
 
 /** `bounds` and `limits` are the ones set for this topic or consumer group itself. */

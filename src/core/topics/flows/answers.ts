@@ -1,14 +1,14 @@
 /** Answers the views from the tracker: filters, sorts and bounds the rows. */
 import { CAUSES } from '../../primitives/backlog-causes.ts';
+import { takeFairly } from '../../primitives/fair-limits.ts';
 import { compareText } from '../../primitives/lists.ts';
 import { pushTo } from '../../routing/allocate.ts';
 import type { Owned, Ownership } from '../../state/applications/ownership.ts';
 import { causeText, type FlowQueue, totalOf } from './causes.ts';
 import { type Flow, flowKey, type JoinedTopic, type Sampling } from './join.ts';
+import { partyOfFlow, partyOfTopic } from './parties.ts';
 import type { FlowTracker } from './tracker.ts';
 import type { FlowDetail, FlowFilter, FlowRow, FlowViews, Listed, Owner, TopicRate } from './views.ts';
-import { takeFairly } from '../../primitives/fair-limits.ts';
-import { partyOfFlow, partyOfTopic } from './parties.ts';
 
 const ownerOf = (owned: Owned | null): Owner => ({
   application: owned?.application.name ?? null,

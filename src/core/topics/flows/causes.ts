@@ -7,6 +7,7 @@ import {
   retriesText,
   worstCause,
 } from '../../primitives/backlog-causes.ts';
+import { abridged } from '../../primitives/bounded-text.ts';
 import { counted, durationText, runsText } from '../../primitives/figure-text.ts';
 import { firstNames } from '../../primitives/lists.ts';
 import { pushTo } from '../../routing/allocate.ts';
@@ -17,7 +18,6 @@ import { type ConsumerTrack, hasAdvanced, type PositionTrack } from './master-tr
 import { mostOf, sumOf } from './meter.ts';
 import { hasRetryTrouble } from './retries.ts';
 import type { Figures, QueuePlace } from './views.ts';
-import { abridged } from '../../primitives/bounded-text.ts';
 
 type Speeds = Pick<Figures, 'backlog' | 'writtenPerSecond' | 'consumedPerSecond'>;
 

@@ -3,6 +3,7 @@
  * this cause: they only show that nothing is consumed.
  */
 import { isFault } from '../../primitives/backlog-causes.ts';
+import { takeFairly } from '../../primitives/fair-limits.ts';
 import { applicationKey } from '../../state/applications/application.ts';
 import { isGranted, lacksGrant } from '../../state/applications/grants.ts';
 import type { Ownership } from '../../state/applications/ownership.ts';
@@ -11,10 +12,9 @@ import type { MetadataState } from '../../state/state.ts';
 import { type FlowQueue, totalOf } from './causes.ts';
 import { type Flow, flowKey, type JoinedTopic } from './join.ts';
 import { FLOW_LIMITS } from './limits.ts';
+import { partyOfFlow } from './parties.ts';
 import { withRetries } from './retries.ts';
 import type { FlowName } from './views.ts';
-import { takeFairly } from '../../primitives/fair-limits.ts';
-import { partyOfFlow } from './parties.ts';
 
 /**
  * Returns the flows in which a consumer group reads another application's topic without a grant. The governance worker
@@ -28,8 +28,9 @@ export function uncoveredFlows(topics: readonly JoinedTopic[], ownership: Owners
     return !isGranted({ kind: 'owned', ...owned }, 'read', [applicationKey(reader)]);
   };
   const uncovered = topics.flatMap(({ flows }) => flows.filter(isUncovered));
-  return takeFairly(uncovered, FLOW_LIMITS.alerts.all, (flow) => partyOfFlow(ownership, flow))
-    .map(({ cluster, topic, consumerGroup }) => ({ cluster, topic, consumerGroup }));
+  return takeFairly(uncovered, FLOW_LIMITS.alerts.all, (flow) => partyOfFlow(ownership, flow)).map(
+    ({ cluster, topic, consumerGroup }) => ({ cluster, topic, consumerGroup }),
+  );
 }
 
 /**

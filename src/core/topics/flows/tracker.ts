@@ -2,6 +2,8 @@
 
 import type { AlertFinding } from '../../alerts/board.ts';
 import type { IdcLoss } from '../../alerts/idc-losses.ts';
+import { takeFairly } from '../../primitives/fair-limits.ts';
+import { sortedBy } from '../../primitives/lists.ts';
 import { boundsOf } from '../../state/applications/bounds.ts';
 import type { Ownership } from '../../state/applications/ownership.ts';
 import type { Reading, ReadingSource } from '../readings.ts';
@@ -15,6 +17,7 @@ import { withLostGrants } from './lost-grants.ts';
 import { withLostIdcs } from './lost-idcs.ts';
 import { type MasterTrack, nextMaster } from './master-track.ts';
 import { rateOf, sumOf } from './meter.ts';
+import { partyOfFlow, partyOfTopic } from './parties.ts';
 import type {
   FlowName,
   HistoryPoint,
@@ -24,9 +27,6 @@ import type {
   TopicActivity,
   WritePoint,
 } from './views.ts';
-import { takeFairly } from '../../primitives/fair-limits.ts';
-import { partyOfFlow, partyOfTopic } from './parties.ts';
-import { sortedBy } from '../../primitives/lists.ts';
 
 const masterKey = ({ cluster, group }: Pick<Reading, 'cluster' | 'group'>): string => `${cluster}/${group}`;
 
@@ -200,6 +200,7 @@ function shareHistories<History>(
   const recordedFirst = sortedBy(candidates, ({ key }) => (histories.has(key) ? 0 : 1));
   const chosen = new Set(takeFairly(recordedFirst, limit, ({ party }) => party).map(({ key }) => key));
   for (const { key } of candidates) if (!chosen.has(key)) histories.delete(key);
-  // The history of a flow that has just gone keeps its place for a while.
-  for (const key of chosen) if (!histories.has(key) && histories.size < limit) histories.set(key, create());
+  for (const key of chosen) if (!histories.has(key)) histories.set(key, create());
+  // The history of a flow that has just gone stays for a while, but only if no present flow needs its place.
+  for (const key of histories.keys()) if (histories.size > limit && !chosen.has(key)) histories.delete(key);
 }

@@ -8,6 +8,7 @@
  * a line `refused TOPIC HOST MESSAGES ONE-WAY LAST-MS-AGO` with the totals of each producer that it has refused lately.
  */
 import type { JavaCaller, RateRequest, RefusedSends } from '../../../core/leader/session-requests.ts';
+import { detached } from '../../../core/primitives/bounded-text.ts';
 import { LIMITS } from '../../../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
 import { limitedTopicsOn } from '../../../core/state/rocketmq/kind-queries.ts';
@@ -18,13 +19,14 @@ import { REQUEST, RESPONSE } from '../../wire/codes.ts';
 import { failure, notSupported, type RemotingAnswer, successBody } from '../answer.ts';
 import type { ListenerCommand, RemotingCall } from '../command.ts';
 import { textIn } from '../names.ts';
-import { detached } from '../../../core/primitives/bounded-text.ts';
 
 const LINE = /^(\S{1,255})(?: (\d{1,9}(?:\.\d{1,9})?) (true|false) (\d{1,9}(?:\.\d{1,9})?))?$/;
 const REFUSED_LINE = /^refused (\S{1,255}) (\S{1,255}) (\d{1,15}) (\d{1,15}) (\d{1,9})$/gm;
 /** The hook's name for the hosts that it does not count separately. */
 const OTHER_HOSTS = '*';
 const MOST_REFUSED_LINES = 256;
+/** The leader knows a broker's hook by this prefix and its address. A client with such an id would replace the hook's report. */
+const HOOK_PREFIX = 'broker ';
 const GROUP = /^[\w%|-]{1,255}$/;
 const TOTAL = /^\d{1,15}$/;
 const MOST_BODY_BYTES = 256 * 1024;
@@ -98,6 +100,7 @@ async function sharesOfClient(call: RemotingCall, uses: Uses): Shares {
   if (
     (kind !== 'topic' && kind !== 'consumerGroup') ||
     client === '' ||
+    client.startsWith(HOOK_PREFIX) ||
     client.length > LIMITS.opaqueCharacters
   )
     return refused('invalidRequest', 'expected a client, and the kind topic or consumerGroup');
@@ -120,7 +123,7 @@ async function sharesOfBroker(call: RemotingCall, address: string, { names, rate
   if (set === undefined) return refused('unknownBrokerSet', 'no broker is registered at that address');
   const limited = limitedTopicsOn(nodeApi.state(), set);
   const divided = await askLeader(call, {
-    client: `broker ${address}`,
+    client: HOOK_PREFIX + address,
     kind: 'topic',
     clusters: [...new Set([...limited.values()].map(({ cluster }) => cluster))],
     names: names.filter((name) => limited.has(name)),

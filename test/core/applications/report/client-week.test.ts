@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { ClientWeek, type VersionRules } from '../../../../src/core/applications/report/client-week.ts';
+import { WEEKLY_LIMITS } from '../../../../src/core/applications/report/limits.ts';
 import type { ClientRow } from '../../../../src/core/leader/session-requests.ts';
 import { WEEK_MS } from '../../../../src/core/primitives/finding-kinds.ts';
 import type { SetSample } from '../../../../src/core/topics/samples.ts';
 import { ClientMeter } from '../../../../src/sdk/session.ts';
 import { APPLICATIONS } from './fixture.ts';
-import { WEEKLY_LIMITS } from '../../../../src/core/applications/report/limits.ts';
 
 const RULES: VersionRules = {
   sdk: { oldest: '0.2.0', barred: [] },
@@ -108,7 +108,10 @@ describe("the clients' week", () => {
 it("keeps the figures of an application's producer, although another's names have filled the limit", () => {
   const week = new ClientWeek(RULES, () => APPLICATIONS);
   const noisy = { ...producer({}), topics: ['clicks'] };
-  const flood = Array.from({ length: WEEKLY_LIMITS.tallies }, (_, number) => ({ ...noisy, application: `p${number}` }));
+  const flood = Array.from({ length: WEEKLY_LIMITS.tallies }, (_, number) => ({
+    ...noisy,
+    application: `p${number}`,
+  }));
   week.noteSessions([...flood, producer({}, { version: '0.1.0' })], 0);
   assert.match(linesOf(week).join(), /^oldClient shop producer web/);
 });

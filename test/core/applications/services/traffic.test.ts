@@ -1,6 +1,11 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type HostTraffic, linesToKeep, parseMetricLines, trafficOf } from '../../../../src/core/applications/services/traffic.ts';
+import {
+  type HostTraffic,
+  linesToKeep,
+  parseMetricLines,
+  trafficOf,
+} from '../../../../src/core/applications/services/traffic.ts';
 
 test('while no host can be read, the plot has no limit and no rule is called unused', () => {
   const host: HostTraffic = {

@@ -88,6 +88,11 @@ test('a broker learns the limits of its own topics, and takes a share only of th
   assert.equal(await ask({ broker: '10.1.0.8:10911' }, ''), 'refused');
 });
 
+test("a client cannot replace a broker's report by taking its id", async (t) => {
+  const { ask } = await tierWithLimits(t);
+  assert.equal(await ask({ client: 'broker 10.1.0.9:10911', kind: 'topic' }, 'bills'), 'refused');
+});
+
 test("what a broker refuses becomes an alert to the topic's owner, for as long as the broker reports it", async (t) => {
   const { store, world, ask } = await tierWithLimits(t);
   const alertsAfter = async (...lines: readonly string[]) => {
