@@ -117,7 +117,10 @@ describe('two sites are lost, and return', leftOutIf(await whyNoSites()), () => 
   });
 
   test('a recovery is refused while a firewall parts only the nodes', async () => {
-    const cut = await sites.cut(page.survivor.name, page.lost.map(({ name }) => name));
+    const cut = await sites.cut(
+      page.survivor.name,
+      page.lost.map(({ name }) => name),
+    );
     await assert.rejects(page.run('recover'), /other nodes still manage the brokers: .* is probed from/);
     await cut.heal();
   });

@@ -2,6 +2,9 @@
 
 export const sum = (values: readonly number[]): number => values.reduce((total, value) => total + value, 0);
 
+/** `Math.min` for offsets, which are too large for it. */
+export const lower = (one: bigint, other: bigint): bigint => (one < other ? one : other);
+
 /** Returns a copy of `items` in ascending order of `keyOf`. Items with equal keys keep their order. */
 export const sortedBy = <Item>(items: readonly Item[], keyOf: (item: Item) => number): Item[] =>
   items.toSorted((one, other) => keyOf(one) - keyOf(other));

@@ -7,7 +7,7 @@ import type { ServerReport } from '../detection/evidence.ts';
 import { counted } from '../primitives/figure-text.ts';
 import type { Epoch, ReplicaId } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
-import { sum } from '../primitives/lists.ts';
+import { lower, sum } from '../primitives/lists.ts';
 import { sizeText } from '../primitives/size-text.ts';
 import {
   OLD_MASTER_FENCED,
@@ -50,8 +50,7 @@ export function forkAtRestore(group: BrokerGroup, id: ReplicaId, report: ServerR
   const restoreCut = restoreCutOf(group);
   if (restoreCut === undefined || !isAway(group, id)) return null;
   const { epoch, cutLineage, cut } = restoreCut;
-  if (report.secondLineage === cutLineage)
-    return { epoch, cut: report.secondOffset < cut ? report.secondOffset : cut };
+  if (report.secondLineage === cutLineage) return { epoch, cut: lower(report.secondOffset, cut) };
   return report.lineage === cutLineage ? { epoch, cut } : null;
 }
 

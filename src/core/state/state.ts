@@ -19,7 +19,12 @@ import { laneRecordSchema, serviceHostSchema } from './applications/service.ts';
 import { groupAccessSchema } from './groups/access-state.ts';
 import { AS_FOUND_LEVEL, asFoundShape, sealedLoginSchema } from './groups/as-found.ts';
 import { fromSentinelsSchema } from './groups/from-sentinels.ts';
-import { checkpointSchema, replicaListSchema, restoreCutSchema, retainedSchema } from './groups/restart-state.ts';
+import {
+  checkpointSchema,
+  replicaListSchema,
+  restoreCutSchema,
+  retainedSchema,
+} from './groups/restart-state.ts';
 import { replicaMarksShape, serverTaskSchema } from './groups/server-change-state.ts';
 import { memoryLimitSchema, pendingAlignmentSchema, serverNotesSchema } from './groups/server-notes-state.ts';
 import { type GroupSettings, groupSettingsShape } from './groups/settings.ts';

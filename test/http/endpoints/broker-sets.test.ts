@@ -234,7 +234,7 @@ describe('broker sets', () => {
       const governance: GovernancePort = {
         ...IDLE_GOVERNANCE,
         view: (name, query) => {
-          if ('showsDetails' in query) asked.push(query.showsDetails);
+          if (query !== null && 'showsDetails' in query) asked.push(query.showsDetails);
           return IDLE_GOVERNANCE.view(name, query);
         },
       };

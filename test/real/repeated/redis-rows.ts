@@ -40,7 +40,7 @@ async function failOverAutomatically(scene: Scene): Promise<void> {
   await scene.server('stock-1').kill();
   await eventually(
     'stock fails over',
-    async () => (await scene.ground.group('stock')).master?.id === 'stock-2',
+    async () => (await scene.ground.group('stock')).master?.replica === 'stock-2',
   );
 }
 

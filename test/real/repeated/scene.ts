@@ -164,7 +164,10 @@ export class Scene {
   async state(): Promise<MetadataState> {
     const nodes = this.#runningNodes.map(({ httpUrl }) => httpUrl);
     const connection = { nodes, token: this.ground.tier.token, timeoutMs: ANSWER_TIMEOUT_MS };
-    const backup = taken(await downloadBackup(connection, nodes.length === 1 || this.hasNoLeader, parseBackup), 'the state');
+    const backup = taken(
+      await downloadBackup(connection, nodes.length === 1 || this.hasNoLeader, parseBackup),
+      'the state',
+    );
     return backup.ok ? backup.value.state : assert.fail(backup.refusal.message);
   }
 

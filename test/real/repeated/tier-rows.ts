@@ -1,11 +1,11 @@
 /** The commands for the tier itself. The last rows take its nodes away. */
 import { readFileSync, rmSync } from 'node:fs';
-import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
-import { fakeNode, TOKEN } from '../../http/fake-node.ts';
-import { closeListeners, openListener } from '../../http/listener-fixture.ts';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isManagedRedis } from '../../../src/core/state/queries.ts';
 import type { Replica } from '../../../src/core/state/state.ts';
+import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
+import { fakeNode, TOKEN } from '../../http/fake-node.ts';
+import { closeListeners, openListener } from '../../http/listener-fixture.ts';
 import { eventually } from '../../support/eventually.ts';
 import { freePort } from '../../support/ports.ts';
 import { type Row, row } from './row.ts';
@@ -50,7 +50,9 @@ const SUCCESSOR_GONE_MS = 10_000;
 
 async function serversOfManagedGroups(scene: Scene): Promise<Replica[]> {
   const state = await scene.state();
-  return [...state.groups.values()].flatMap(({ key, replicas }) => (isManagedRedis(state, key) ? replicas : []));
+  return [...state.groups.values()].flatMap(({ key, replicas }) =>
+    isManagedRedis(state, key) ? replicas : [],
+  );
 }
 
 /** The recovered node takes all servers, stops the returning nodes, and then ends. */
@@ -62,7 +64,10 @@ async function giveUpRecovery(scene: Scene): Promise<void> {
     (await serversOfManagedGroups(scene)).every(({ incarnation }) => incarnation !== null),
   );
   await Promise.all([inIdcA.start(), witness.start()]);
-  const successor = await eventually('the old tier has stopped', async () => (await scene.state()).successor?.rank.id ?? null);
+  const successor = await eventually(
+    'the old tier has stopped',
+    async () => (await scene.state()).successor?.rank.id ?? null,
+  );
   scene.values.set('successor', successor);
   await survivor.kill();
   await sleep(SUCCESSOR_GONE_MS);

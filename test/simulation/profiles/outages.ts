@@ -3,12 +3,13 @@
  * `oracles/alerts.ts` judges what it says. Where a procedure is stalled, the operator takes the way out that its alert
  * names, while the fault is still there.
  */
-import { orderByHand } from '../brokers/by-hand.ts';
+
 import { z } from 'zod';
 import type { Alert } from '../../../src/core/alerts/board.ts';
 import { must } from '../../../src/core/primitives/assert.ts';
 import { siteName } from '../../../src/core/primitives/identifiers.ts';
 import type { PlannedStrike } from '../brokers/broker-plan.ts';
+import { orderByHand } from '../brokers/by-hand.ts';
 import { drillCommand } from '../brokers/drill-command.ts';
 import { PAGED_WITHIN_MS } from '../oracles/alerts.ts';
 import { Pager } from '../world/pager.ts';
@@ -83,10 +84,20 @@ async function loseIdc(life: Life, dice: Dice): Promise<void> {
 async function cutLine(life: Life): Promise<void> {
   const { world } = life;
   const [from, to] = IDCS;
-  world.perform({ kind: 'cut', from: [siteName(from)], to: [siteName(to)], bothWays: true, forMs: FAULTS_MS });
+  world.perform({
+    kind: 'cut',
+    from: [siteName(from)],
+    to: [siteName(to)],
+    bothWays: true,
+    forMs: FAULTS_MS,
+  });
   await world.run(FAULTS_MS - 4_000);
   const pages = [...pagerOf(life).everOpened].join();
-  demand(pages === `idcsPartitioned/idc/${from}`, 'the pager has one page about a cut line', () => pages || 'none');
+  demand(
+    pages === `idcsPartitioned/idc/${from}`,
+    'the pager has one page about a cut line',
+    () => pages || 'none',
+  );
   world.count('cutLinesPaged');
 }
 
@@ -108,7 +119,8 @@ async function loseMajority(life: Life, dice: Dice): Promise<void> {
   );
   demand(isPaged, 'the last node pages without a majority', () => [...open.keys()].join() || 'no page');
   // The page has to be resolved at the end, also by a process that has not sent it.
-  if (dice.chance(0.5)) world.perform({ kind: 'crash', node: last.name, when: 'now', keptBatches: 0, downMs: 1_000 });
+  if (dice.chance(0.5))
+    world.perform({ kind: 'crash', node: last.name, when: 'now', keptBatches: 0, downMs: 1_000 });
 }
 
 /** A group that may degrade goes on without the slaves behind a narrow line, and keeps them out while it lasts. */

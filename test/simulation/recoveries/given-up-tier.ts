@@ -80,7 +80,9 @@ export class GivenUpTier {
     const { world, tier, groups } = this.#scene;
     world.note('the new tier is given up');
     // A tier that has given a group its master also takes the servers beyond the cut, if it reaches them.
-    const marked = groups.flatMap((group) => group.markedBy(TIER_ID).map((id) => group.model.byReplica.get(id)));
+    const marked = groups.flatMap((group) =>
+      group.markedBy(TIER_ID).map((id) => group.model.byReplica.get(id)),
+    );
     this.#couldBeMet = this.#plan.outlivesCutMs > 0 || marked.some((server) => server?.place === SITES.a);
     if (this.#plan.vanishes)
       for (const site of [SITES.a, SITES.b]) tier.network.cut(this.#other.name, site, 'steering');

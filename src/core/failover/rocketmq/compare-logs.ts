@@ -1,8 +1,8 @@
 /** Measures a slave's tail, and predicts whether RocketMQ's handshake would truncate it. */
 
 import type { BrokerEpoch } from '../../leader/rocketmq-port.ts';
+import { lower } from '../../primitives/lists.ts';
 import type { Fork } from '../../state/rocketmq/broker-set-state.ts';
-import { lower } from '../../state/rocketmq/forks.ts';
 
 /** What a probe or a heartbeat says about a broker's log. A heartbeat gives no `epochs`. */
 export type LogOutline = {

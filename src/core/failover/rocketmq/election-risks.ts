@@ -1,5 +1,6 @@
 /** What an election may cost: the acknowledged messages that it can lose, and the place where it forks the log. */
 
+import { lower } from '../../primitives/lists.ts';
 import { formerMasterEpoch, stepsDownSafely } from '../../state/rocketmq/broker-set-queries.ts';
 import {
   type Broker,
@@ -9,7 +10,7 @@ import {
   type Floor,
   PLUG_IN_LEVEL,
 } from '../../state/rocketmq/broker-set-state.ts';
-import { type ElectionFork, lower } from '../../state/rocketmq/forks.ts';
+import type { ElectionFork } from '../../state/rocketmq/forks.ts';
 import { waitsForConsent } from '../../state/rocketmq/predictions.ts';
 import type { ElectionChoice, ProbedBroker } from './choose-master.ts';
 import { floorObjection, hasCurrentPlugIn } from './objections.ts';

@@ -11,10 +11,10 @@ import type { Context } from '../../leader/context.ts';
 import type { GroupName } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
+import { lower } from '../../primitives/lists.ts';
 import { masterBrokerOf } from '../../state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerSet, Floor } from '../../state/rocketmq/broker-set-state.ts';
 import { supersedes } from '../../state/rocketmq/floors.ts';
-import { lower } from '../../state/rocketmq/forks.ts';
 import type { KnownHeartbeat } from './evidence.ts';
 
 /** How often the leader commits the floors that have risen. */

@@ -12,6 +12,7 @@
 import { z } from 'zod';
 import { must } from '../../primitives/assert.ts';
 import type { GroupName } from '../../primitives/identifiers.ts';
+import { lower } from '../../primitives/lists.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
 import type { MetadataState, MutableMetadata } from '../state.ts';
@@ -37,8 +38,6 @@ export const electionForkSchema = z.strictObject({
   retainedAfterEpoch: masterEpochSchema.optional(),
 });
 export type ElectionFork = Replicated<typeof electionForkSchema>;
-
-export const lower = (one: bigint, other: bigint): bigint => (one < other ? one : other);
 
 /** A slave's fork after another election. The old verdict lapses, because the new master has another epoch file. */
 function mergedFork(earlier: Fork | undefined, later: Fork): Fork | null {
