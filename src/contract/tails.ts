@@ -71,8 +71,6 @@ export const tailAnswerSchema = z.object({
    * saved. An empty list says that the history knows no such writes. Nodes before 0.6.0 leave the field out.
    */
   findings: z.array(writesFindingSchema.extend({ retained: z.boolean() })).optional(),
-  /** True if the node cannot confirm that it is current, so that it may have missed a failover. */
-  stale: z.boolean().optional(),
 });
 
 export type TailAnswer = z.infer<typeof tailAnswerSchema>;

@@ -11,7 +11,7 @@ import { parseGroupKey, replicaId, term } from '../../src/core/primitives/identi
 import { systemTimers } from '../../src/platform/clock.ts';
 import { createRedisDriver } from '../../src/redis/redis-driver.ts';
 import { eventually, WAIT_LIMIT_MS } from '../support/eventually.ts';
-import { type Ground, type GroundServer, isWhole, prepareGround } from '../support/ground.ts';
+import { type Ground, type GroundServer, isWhole, operate, prepareGround } from '../support/ground.ts';
 import { longFile } from '../support/long.ts';
 import { startManualPager } from '../support/manual-pager.ts';
 import { polluxEntry } from '../support/pollux-process.ts';
@@ -192,6 +192,7 @@ test('a fenced group is brought up by hand with pollux gone, and given back to p
     assert.equal((await ground.group(GROUP)).master?.address, masterAddress);
     for (const server of servers)
       assert.deepEqual(await missingOn(server, [...before, ...during, ...beside]), []);
+    await operate(ground, 'application webhook-test');
     await pager.judge();
     t.diagnostic(pager.heard().join(', '));
   } finally {

@@ -4,10 +4,13 @@ import { test } from 'node:test';
 import type { StatusAnswer } from '../../src/contract/status.ts';
 import { eventually } from '../support/eventually.ts';
 import { isWhole, operate, prepareGround } from '../support/ground.ts';
+import { startManualPager } from '../support/manual-pager.ts';
 
 test('an operator takes back the stop for a recovery that was given up, and then its servers', async (t) => {
   const layout = [{ group: 'orders', sites: ['idc-a', 'idc-b'] as const }];
-  const ground = await prepareGround({ layout, onShortage: 'degrade' });
+  const pager = await startManualPager(['docs/guides/disaster.md', 'docs/guides/backup.md']);
+  t.after(pager.close);
+  const ground = await prepareGround({ layout, onShortage: 'degrade', tier: pager.tier });
   t.after(ground.close);
   const { tier } = ground;
   const [inIdcA, survivor, witness] = tier.nodes;
@@ -34,6 +37,9 @@ test('an operator takes back the stop for a recovery that was given up, and then
   );
   await survivor.start();
   await eventually('the new tier has the group', async () => isWhole(await ground.group('orders')));
+  await eventually('the new tier has paged', () =>
+    pager.heard().some((call) => call.includes('oneSiteOnly')),
+  );
   await Promise.all([inIdcA.start(), witness.start()]);
   const resume = /pollux (tier resume \S+)$/.exec(await alertOf('tierReplaced'))?.[1] ?? assert.fail();
   await assert.rejects(atOldTier(`${resume} --unsafe`), /stays stopped/);
@@ -53,4 +59,5 @@ test('an operator takes back the stop for a recovery that was given up, and then
     const client = redis.client();
     assert.equal(await client.get('before').finally(() => client.disconnect()), '1');
   }
+  await pager.judge();
 });

@@ -41,7 +41,7 @@ function tailText(paint: Paint, asked: Asked, answer: TailAnswer): string {
   return [saved, lineList(findingLines(paint, asked, answer))].filter((part) => part !== '').join('\n\n');
 }
 
-function findingLines(paint: Paint, { group }: Asked, { findings, shown, stale }: TailAnswer): string[] {
+function findingLines(paint: Paint, { group }: Asked, { findings, shown }: TailAnswer): string[] {
   if (findings === undefined) {
     const older =
       "This node's release does not say whether it failed to save some: see 'pollux history list'.";
@@ -50,11 +50,6 @@ function findingLines(paint: Paint, { group }: Asked, { findings, shown, stale }
   const lines = findings.map(({ state, detail }) =>
     state === 'none' || state === 'saved' ? detail : paint.warning(detail),
   );
-  if (stale === true)
-    return [
-      ...lines,
-      paint.warning('This node cannot confirm that it is current, and may have missed a failover.'),
-    ];
   return lines.length === 0 && shown === null
     ? [`There are none: no former master in the history of ${group} had writes that its successor lacks.`]
     : lines;

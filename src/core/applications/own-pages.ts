@@ -5,7 +5,7 @@
 import { z } from 'zod';
 import { alertId } from '../alerts/board.ts';
 import { aboutIdc } from '../alerts/subject.ts';
-import type { NodeName } from '../primitives/identifiers.ts';
+import { type NodeName, nodeName } from '../primitives/identifiers.ts';
 import { sortedBy } from '../primitives/lists.ts';
 import { type Notice, type NoticedAlert, noticeSchema } from '../state/applications/notifications.ts';
 import type { MetadataState } from '../state/state.ts';
@@ -49,10 +49,15 @@ export const pageRecordSchema = z.object({
   queued: z.array(keptNoticeSchema),
   /** The ids of the alerts that this node has resolved since then. */
   resolved: z.array(z.string()),
+  /** The tier for which this node's tier has stopped. */
+  successorId: z.string().nullable(),
 });
 export type PageRecord = Replicated<typeof pageRecordSchema>;
 
-export type PagingState = Pick<MetadataState, 'notices' | 'tierId' | 'members' | 'predecessors'>;
+export type PagingState = Pick<
+  MetadataState,
+  'notices' | 'tierId' | 'members' | 'predecessors' | 'successor'
+>;
 
 /** The `order` of a call matters only in the replicated queue. */
 const UNQUEUED = { order: 0 } as const;
@@ -87,6 +92,7 @@ export class OwnPages {
   #voters: PageRecord['voters'];
   #queued: PageRecord['queued'];
   readonly #resolved: Set<string>;
+  #successorId: string | null;
 
   constructor(saved: PageRecord | null) {
     for (const page of saved?.pages ?? []) this.#put(page);
@@ -94,6 +100,7 @@ export class OwnPages {
     this.#voters = saved?.voters ?? [];
     this.#queued = saved?.queued ?? [];
     this.#resolved = new Set(saved?.resolved);
+    this.#successorId = saved?.successorId ?? null;
   }
 
   record(): PageRecord {
@@ -103,6 +110,7 @@ export class OwnPages {
       voters: this.#voters,
       queued: this.#queued,
       resolved: [...this.#resolved],
+      successorId: this.#successorId,
     };
   }
 
@@ -175,6 +183,10 @@ export class OwnPages {
     this.#queued = [];
   }
 
+  noteSuccessor({ successor }: PagingState): void {
+    this.#successorId = successor?.rank.id ?? this.#successorId;
+  }
+
   /** Compares the record with a state that is up to date. */
   follow(state: PagingState, self: NodeName, wallMs: number): void {
     const { tierId, members, notices } = state;
@@ -183,6 +195,7 @@ export class OwnPages {
       .map(({ name, sinceIndex = 0 }) => ({ name, sinceIndex }));
     if (this.#tierId === tierId) this.#followVoters(state, voters, wallMs);
     else if (this.#tierId !== null) this.#followRecovery(state, self, wallMs);
+    this.#followResumption(voters, wallMs);
     const open = queuedNotices(state);
     for (const pageId of this.#resolved) {
       const notice = open.get(pageId);
@@ -205,6 +218,14 @@ export class OwnPages {
     const site = members.get(self)?.site;
     if (site !== undefined) this.#guess(this.#tierId, alertId('idcLost', aboutIdc(site)), wallMs);
     for (const { name } of this.#voters) this.#guess(this.#tierId, isolationPageId(name), wallMs);
+  }
+
+  /** The tier works again, so its successor was given up. One of the voters was recovered, and has paged for being alone. */
+  #followResumption(voters: PageRecord['voters'], wallMs: number): void {
+    if (this.#successorId === null) return;
+    for (const { name } of voters)
+      this.#guess(this.#successorId, alertId('oneSiteOnly', { kind: 'node', node: nodeName(name) }), wallMs);
+    this.#successorId = null;
   }
 
   /** A node that was replaced or removed has lost its own record. */

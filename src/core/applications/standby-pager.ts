@@ -152,6 +152,7 @@ export class StandbyPager {
   /** The nodes of a replaced tier resolve its pages, because its successor does not know them, and open one together. */
   #pageForReplacement(message: string, { state }: StandbyView, { wallMs }: Instant): void {
     this.#own.endTier(({ notice }) => !isNamed(notice, 'tierReplaced'), wallMs);
+    this.#own.noteSuccessor(state);
     if (this.#stoppingSinceMs !== null || this.#hasOpenPage('tierReplaced')) return;
     const page = tierPage(REPLACEMENT_PAGE_ID, message, wallMs);
     this.#own.open('ofNode', state.tierId, `${page.alertId} ${wallMs}`, page);

@@ -116,7 +116,7 @@ export const tailGet = serve(ENDPOINTS.tailGet, async ({ parameters, query, port
   const known = kept.length > 0 ? accepted(null) : requireGroup(state, key);
   if (!known.ok) return known;
   const listed = kept.map(({ recordId, epoch, tail }) => ({ recordId, epoch, ...tailView(tail) }));
-  const overview = { tails: listed, findings: findingsOf(nodeApi, key), stale: !nodeApi.isCurrent() };
+  const overview = { tails: listed, findings: findingsOf(nodeApi, key) };
   const wanted = kept.find(({ epoch }) => query.epoch === undefined || epoch === query.epoch);
   if (wanted === undefined) {
     if (query.epoch === undefined) return accepted({ ...overview, shown: null });

@@ -116,6 +116,8 @@ test('a sample abridges what a consumer says of itself, and drops a report of to
   const { master, sample } = await sampling(t);
   const long = 'x'.repeat(100_000);
   const attempts = { consumeOKTPS: 1 };
+  master.groups.set('billing', {});
+  master.offsets.set('orders@billing', 0);
   master.consumers.set('billing', [
     { clientId: 'one', holds: [BROKER_A] },
     { clientId: long, holds: [] },

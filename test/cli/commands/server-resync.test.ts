@@ -168,8 +168,10 @@ test('only a node that is current says that there are none', async () => {
   const node = fakeNode();
   const { url } = await openListener(node);
   const env = { POLLUX_NODES: url, POLLUX_TOKEN: TOKEN };
-  const shown = async () => (await runLine(['group', 'tail', 'show', 'orders-a'], { env })).stdout;
-  assert.match(await shown(), /^There are none/);
+  const show = () => runLine(['group', 'tail', 'show', 'orders-a'], { env });
+  assert.match((await show()).stdout, /^There are none/);
   node.current = false;
-  assert.match(await shown(), /^This node cannot confirm that it is current/);
+  const { stdout, stderr } = await show();
+  assert.equal(stdout, '');
+  assert.match(stderr, /noLeader/);
 });
