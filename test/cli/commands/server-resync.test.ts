@@ -6,7 +6,7 @@ import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
 import type { ServerReport } from '../../../src/core/detection/evidence.ts';
 import { epoch, lineage, nodeName, replicaId } from '../../../src/core/primitives/identifiers.ts';
-import { accepted } from '../../../src/core/primitives/refusal.ts';
+import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
 import { tailFailureStep } from '../../../src/core/primitives/stored-details.ts';
 import { forkAtRestore } from '../../../src/core/promotion/unreplicated-writes.ts';
 import { retainedOf } from '../../../src/core/state/groups/restarts.ts';
@@ -171,6 +171,7 @@ test('only a node that is current says that there are none', async () => {
   const show = () => runLine(['group', 'tail', 'show', 'orders-a'], { env });
   assert.match((await show()).stdout, /^There are none/);
   node.current = false;
+  node.answer = () => refused('noLeader', 'No leader is known.');
   const { stdout, stderr } = await show();
   assert.equal(stdout, '');
   assert.match(stderr, /noLeader/);

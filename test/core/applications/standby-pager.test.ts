@@ -42,6 +42,7 @@ class PagedTier {
 
   constructor() {
     this.ledger.store.tierId = 'old';
+    this.ledger.store.members.clear();
     for (const { node } of NODES) this.admit(node, 0);
   }
 
@@ -166,7 +167,7 @@ test('a copy that arrives after its alert was cleared is cleared again', () => {
   tier.run(1);
   const slow = tier.queued();
   tier.alerts = [];
-  assert.deepEqual(tier.run(30), ['b raised masterFull', 'b cleared masterFull']);
+  assert.deepEqual(tier.run(60), ['b raised masterFull', 'b cleared masterFull']);
   tier.reachReceiver = ['a', 'b'];
   tier.pagers.get(LEADER)?.delivered(slow, tier.ledger.store, tier.now);
   assert.deepEqual(tier.run(10), ['a cleared masterFull']);

@@ -265,7 +265,9 @@ describe('the stream of live figures', () => {
 
   it('cuts off a reader that does not read, and goes on for the others', async () => {
     const { node, url, nextFrame } = await open();
-    node.alertRows = [alertOf('held', aboutGroup(keyOf('orders-a')), 'x'.repeat(300_000), 1)];
+    // The board would abridge this message. It stands for a large tier's frame.
+    const held = alertOf('held', aboutGroup(keyOf('orders-a')), 'Held.', 1);
+    node.alertRows = [{ ...held, message: 'x'.repeat(300_000) }];
     const [slow]: IncomingMessage[] = await once(get(`${url}/v1/pulse`), 'response');
     assert.ok(slow !== undefined);
     slow.on('error', () => undefined);
