@@ -24,9 +24,7 @@ async function askForConsent(
   if (finding?.state === 'none' || finding?.state === 'saved') return 'notNeeded';
   progress.note(finding?.detail ?? `${replica} may hold writes that the master lacks.`);
   const isConfirmed = await confirm(paint.warning(`Overwrite ${replica}, and lose those writes?`));
-  if (!isConfirmed) return 'denied';
-  // Such a node also refuses the query parameter that carries the consent.
-  return findings === undefined ? 'notNeeded' : 'given';
+  return isConfirmed ? 'given' : 'denied';
 }
 
 export const serverResync: Complete = (command, register) =>
@@ -47,13 +45,15 @@ export const serverResync: Complete = (command, register) =>
       if (!options.unsafe && confirm !== null)
         consent = await askForConsent(invocation, confirm, group, replica);
       if (consent === 'denied') return NOT_CONFIRMED;
-      const answer = await progress.during(
-        `starting the resync of ${replica}`,
-        client.call('replicaRelease', {
-          parameters: { group, replica },
-          query: { cluster, ...(consent === 'given' && { unsafe: 'true' as const }) },
-        }),
-      );
+      const release = (query: { readonly unsafe?: 'true' }) =>
+        progress.during(
+          `starting the resync of ${replica}`,
+          client.call('replicaRelease', { parameters: { group, replica }, query: { cluster, ...query } }),
+        );
+      // A node of an earlier release refuses the query parameter, so the consent is sent only to a node that demands it.
+      let answer = await release({});
+      if (!answer.ok && consent === 'given' && isRefusedWith(answer.failure, 'unprovable'))
+        answer = await release({ unsafe: 'true' });
       if (!answer.ok) {
         const force = commandFor({ cluster, name: group }, 'server resync', replica, { unsafe: true });
         const next = `copy what you need from the server, which answers reads; then run: ${force}`;

@@ -158,9 +158,11 @@ export function judgeRetained(
 /**
  * Whether a resync of this retained server has to be confirmed. An unsafe failover has accepted the loss of the writes
  * that were made before it. But after a recovery the replaced tier goes on acknowledging writes, and nobody has given those up.
+ * A server that was examined without a result needs no confirmation: that is the usual state after a power cut, in which
+ * the scripts of earlier releases have to go on.
  */
 export const needsConfirmation = (group: BrokerGroup, id: ReplicaId, { state }: WritesFinding): boolean =>
-  state === 'notSaved' && isAway(group, id);
+  (state === 'notSaved' || state === 'notExamined') && isAway(group, id);
 
 /** How many bytes the old master had beyond its successor. Null if that was not measured. */
 function leadOfOldMaster({ from, candidates, loss, reason }: HistoryRecord): bigint | null {

@@ -120,11 +120,11 @@ test('a server whose writes are saved, or that has none, is overwritten without 
   }
 });
 
-test('where pollux cannot tell, a person is asked, and a script is told and goes on', async () => {
-  for (const [seen, finding] of [
-    [null, /orders-1 may hold writes .* not examined it yet, because it does not answer/],
-    [fencedAt(1_000n, { role: 'master' }), /orders-1 may hold writes .* is not fenced yet/],
-    [fencedAt(0n, { lineage: lineage('restarted') }), /orders-1 may hold writes .* cannot list or save/],
+test('where pollux cannot tell, a person is asked, and a script goes on only if the server was examined', async () => {
+  for (const [seen, finding, exit] of [
+    [null, /orders-1 may hold writes .* not examined it yet, because it does not answer/, 1],
+    [fencedAt(1_000n, { role: 'master' }), /orders-1 may hold writes .* is not fenced yet/, 1],
+    [fencedAt(0n, { lineage: lineage('restarted') }), /orders-1 may hold writes .* cannot list or save/, 0],
   ] as const) {
     const tier = await recovered(seen);
     assert.match(await tier.shown(), finding);
@@ -132,8 +132,8 @@ test('where pollux cannot tell, a person is asked, and a script is told and goes
     assert.match(declined.stderr, finding);
     assert.deepEqual([declined.exit, tier.isRetained()], [1, true]);
     const scripted = await tier.pollux(RESYNC);
-    assert.match(scripted.stdout, finding);
-    assert.deepEqual([scripted.exit, tier.isRetained()], [0, false]);
+    assert.match(scripted.stdout + scripted.stderr, finding);
+    assert.deepEqual([scripted.exit, tier.isRetained()], [exit, exit === 1]);
   }
 });
 
