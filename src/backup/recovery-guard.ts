@@ -87,7 +87,9 @@ export function judgeBrokers(findings: Findings): Result<string> {
     return accepted(
       `No node probes the Redis servers that answer (${unprobed} of ${counted(servers.length, 'server')}).`,
     );
-  const mayBeHidden = namesOf(voters, 'silent', 'refusing').length >= Math.max(1, missingVoters(voters));
+  // A firewall that rejects connections looks like a host on which no node listens.
+  const unreached = namesOf(voters, 'silent', 'refusing', 'absent');
+  const mayBeHidden = unreached.length >= Math.max(1, missingVoters(voters));
   const doubt = mayBeHidden ? doubtAboutSilence(findings) : null;
   return doubt === null
     ? accepted(

@@ -59,6 +59,9 @@ export const backupEndpoints = {
       resumed: z.boolean(),
       /** Whether resuming also finishes an upgrade, after which no node can be downgraded. */
       finishesUpgrade: z.boolean(),
+      /** How many Redis servers were asked whether the successor probes them, and those that gave no answer. */
+      askedServers: z.int(),
+      silentServers: z.array(z.string()),
     }),
   },
 } as const satisfies Record<string, EndpointEntry>;

@@ -73,7 +73,7 @@ test('silent nodes are not lost if this machine can ask no broker', () => {
   assert.match(ofServers(['silent', 'refusing']), /orders-1 refuses this machine \(WRONGPASS\)/);
   assert.match(ofServers(['silent']), /may be the one that is cut off/);
   assert.match(ofBrokers([false, false]), /may be the one that is cut off/);
-  assert.match(ofServers(['silent'], STOPPED), /^goes on/);
+  assert.match(ofServers(['silent'], STOPPED), /may be the one that is cut off/);
   assert.match(ofServers([]), /^goes on/);
 });
 

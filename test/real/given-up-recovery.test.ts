@@ -7,7 +7,7 @@ import { isWhole, operate, prepareGround } from '../support/ground.ts';
 import { startManualPager } from '../support/manual-pager.ts';
 
 test('an operator takes back the stop for a recovery that was given up, and then its servers', async (t) => {
-  const layout = [{ group: 'orders', sites: ['idc-a', 'idc-b'] as const }];
+  const layout = [{ group: 'orders', sites: ['idc-a', 'idc-b', 'idc-b'] as const }];
   const pager = await startManualPager(['docs/guides/disaster.md', 'docs/guides/backup.md']);
   t.after(pager.close);
   const ground = await prepareGround({ layout, onShortage: 'degrade', tier: pager.tier });
@@ -46,16 +46,26 @@ test('an operator takes back the stop for a recovery that was given up, and then
 
   await survivor.kill();
   await assert.rejects(atOldTier('tier resume another-tier --unsafe'), /not for another-tier/);
-  assert.match(await atOldTier(resume), /Nothing was changed/);
+  assert.match(
+    await eventually('the plan is shown', () => atOldTier(resume)),
+    /Nothing was changed.*\(3 of 3\)/s,
+  );
   await eventually('the tier is resumed', () => atOldTier(`${resume} --unsafe`));
   await assert.rejects(atOldTier(`${resume} --unsafe`), /has not stopped/);
 
-  for (const server of ['orders-1', 'orders-2']) {
-    await alertOf('otherTier');
-    await eventually(`${server} is taken`, () => atOldTier(`server take orders ${server} --unsafe`));
-  }
+  const [first, second, scrapped] = ground.groups[0]?.servers ?? [];
+  assert.ok(first && second && scrapped);
+  await eventually('the old tier has noted the marks', async () =>
+    (await statusAt()).alerts.some(({ message }) =>
+      message.includes('has taken orders-1, orders-2, orders-3'),
+    ),
+  );
+  await scrapped.redis.kill();
+  for (const { id } of [first, second])
+    await eventually(`${id} is taken`, () => atOldTier(`server take orders ${id} --unsafe`));
+  await atOldTier(`server remove orders ${scrapped.id}`);
   await eventually('the old tier has the group', async () => isWhole(await ground.group('orders')));
-  for (const { redis } of ground.groups[0]?.servers ?? []) {
+  for (const { redis } of [first, second]) {
     const client = redis.client();
     assert.equal(await client.get('before').finally(() => client.disconnect()), '1');
   }

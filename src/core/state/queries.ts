@@ -52,12 +52,14 @@ export const masterOf = (group: BrokerGroup): Replica | null =>
 /**
  * Whether another pollux tier has taken over most of the group's servers. This tier then controls none of them. A server
  * that has been away since a restore does not count, because this tier has never had it. For a successor one server is
- * enough, because a recovery makes a master of the only server that is left.
+ * enough, because a recovery makes a master of the only server that is left. An operator who removes such a server has
+ * given its data up, which is the only way on if the server is gone for good.
  */
 export function isLostToOtherTier(group: BrokerGroup): boolean {
   if (!group.replicas.some(isOfOtherTier)) return false;
-  if (group.replicas.some(({ isOfSuccessor }) => isOfSuccessor)) return true;
-  const own = group.replicas.filter((replica) => !isAwaySinceRestore(group, replica));
+  const kept = group.replicas.filter(({ isOfSuccessor, leaving }) => !(isOfSuccessor && leaving));
+  if (kept.some(({ isOfSuccessor }) => isOfSuccessor)) return true;
+  const own = kept.filter((replica) => !isAwaySinceRestore(group, replica));
   return 2 * own.filter(isOfOtherTier).length > own.length;
 }
 

@@ -1,6 +1,6 @@
 /** `pollux tier resume`: takes back the stop of a tier whose successor no longer runs. */
 import { serversToAsk } from '../../backup/server-tests.ts';
-import { ENDPOINTS } from '../../contract/endpoints.ts';
+import { type AnswerOf, ENDPOINTS } from '../../contract/endpoints.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { Command } from '../../core/state/command.ts';
 import { refuseOtherSuccessor } from '../../core/state/tier/succession.ts';
@@ -8,8 +8,10 @@ import { RESUME_LEVEL } from '../../core/state/tier/succession-state.ts';
 import { memberReleases, planRaise } from '../../core/state/tier/upgrade.ts';
 import { type HttpListenerPorts, serveBody } from '../endpoint.ts';
 
-async function checkNoOtherTierProbes({ nodeApi, servers }: HttpListenerPorts): Promise<Result<null>> {
-  if (servers === undefined) return accepted(null);
+type Checked = Pick<AnswerOf<'tierResume'>, 'askedServers' | 'silentServers'>;
+
+async function checkNoOtherTierProbes({ nodeApi, servers }: HttpListenerPorts): Promise<Result<Checked>> {
+  if (servers === undefined) return accepted({ askedServers: 0, silentServers: [] });
   const tests = await Promise.all(
     serversToAsk(nodeApi.state()).map(async (target) => ({
       target,
@@ -17,7 +19,13 @@ async function checkNoOtherTierProbes({ nodeApi, servers }: HttpListenerPorts): 
     })),
   );
   const inUse = tests.find(({ result }) => result === 'otherTier');
-  if (inUse === undefined) return accepted(null);
+  if (inUse === undefined) {
+    const silent = tests.filter(({ result }) => result === 'untested' || result === 'otherSecret');
+    return accepted({
+      askedServers: tests.length,
+      silentServers: silent.map(({ target }) => target.replica),
+    });
+  }
   const { replica, group } = inUse.target;
   return refused(
     'preflightFailed',
@@ -52,8 +60,8 @@ export const tierResume = serveBody(ENDPOINTS.tierResume, async ({ body, by, por
   if (!upgrade.ok) return upgrade;
   const isGone = await checkNoOtherTierProbes(ports);
   if (!isGone.ok) return isGone;
-  const finishesUpgrade = upgrade.value.length > 0;
-  if (!body.unsafe) return { ...accepted({ resumed: false, finishesUpgrade }), lookedOnly: true } as const;
+  const plan = { finishesUpgrade: upgrade.value.length > 0, ...isGone.value };
+  if (!body.unsafe) return { ...accepted({ resumed: false, ...plan }), lookedOnly: true } as const;
   const resume = {
     type: 'tier.resume',
     successorId: body.successor,
@@ -64,5 +72,5 @@ export const tierResume = serveBody(ENDPOINTS.tierResume, async ({ body, by, por
     const committed = await nodeApi.submit({ type: 'propose', command, untilApplied: true });
     if (!committed.ok) return committed;
   }
-  return accepted({ resumed: true, finishesUpgrade });
+  return accepted({ resumed: true, ...plan });
 });

@@ -47,6 +47,7 @@ const REFUSED_VARIANTS: readonly Command[] = [
   },
   { ...everyCommand['restore.begin'], epoch: epoch(LIMITS.restoredEpoch + 1) },
   { ...everyCommand['tier.raiseLevel'], keepAcknowledgedMs: 60_000 },
+  { ...everyCommand['tier.resume'], successorId: 'another' },
 ];
 
 /** A command that comes a few entries early or late passes its rule's first checks, and fails a later one. */
@@ -122,6 +123,7 @@ test('a refused command leaves the state as it was', () => {
     ledger.apply(next);
   }
   fillServiceHosts(ledger);
+  ledger.store.successor = everyCommand['tier.noteSuccessor'].successor;
   refusedTypes.push(...checkRefusals(ledger, examples));
   for (const { type } of examples) {
     const isListed = NEVER_REFUSED.includes(type);

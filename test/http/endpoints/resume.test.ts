@@ -26,6 +26,8 @@ test('a stop that 0.5.0 has committed is taken back once the running nodes are u
   assert.deepEqual(await ask(ENDPOINTS.tierResume, '/v1/resume', resume(false)), {
     resumed: false,
     finishesUpgrade: true,
+    askedServers: 0,
+    silentServers: [],
   });
   assert.deepEqual([node.store.featureLevel, node.store.successor?.rank], [SUCCESSION_LEVEL, rank]);
 

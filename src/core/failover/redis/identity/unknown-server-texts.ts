@@ -53,7 +53,7 @@ export function lostGroupText(group: BrokerGroup): string {
   const take = commandFor(group, 'server take', taken[0] ?? 'SERVER', { plan: true });
   return (
     `Another tier has taken ${taken.join(', ')}, so these nodes name no master of ${group.key}. ` +
-    `If that tier has replaced this one, stop these nodes. If that tier is gone, take each of these servers back: ${take}`
+    `If that tier has replaced this one, stop these nodes. If that tier is gone, remove those of these servers that are gone too, and take the others back: ${take}`
   );
 }
 
