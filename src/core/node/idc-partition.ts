@@ -22,7 +22,7 @@ import type { MetadataState } from '../state/state.ts';
 import type { HealthViews } from './lost-idcs.ts';
 import type { NodeHealth } from './node-health.ts';
 import { type Reach, SERVER_KINDS, type ServerKind, serverReach } from './server-reach.ts';
-import { groupsSentence, waitsForIdc, wayOutSentences } from './stopped-groups.ts';
+import { groupsSentence, needsSlavesIn, waitsForIdc, wayOutSentences } from './stopped-groups.ts';
 
 /** A pair's score rises with each check that finds it cut, and falls with each other. So one stray answer clears nothing. */
 const SCORE = { raises: IDC_TIMES.lineCutMs / PAGING_TICK_MS, clears: 3 } as const;
@@ -154,8 +154,8 @@ export class IdcPartitionWatch {
   }
 
   /**
-   * The split groups, and those among them that take no writes. A broker set that waits for the other IDC counts as
-   * stopped before it has an alert, because its master may take long to report the missing slave.
+   * The split groups, and those among them that take no writes. A group or broker set that waits for the other IDC
+   * counts as stopped before it has an alert, because that alert may come only after the page about the line.
    */
   #groupsAcross(
     pair: Pair,
@@ -175,9 +175,10 @@ export class IdcPartitionWatch {
     const keysOf = (alerts: readonly Alert[]): GroupKey[] =>
       alerts.flatMap(({ subject }) => subject.group ?? []);
     const following = raised.filter(mayFollowCutLine);
-    const waiting = [...state.brokerSets.values()]
-      .filter((set) => pair.some((idc) => waitsForIdc(set, idc)))
-      .map(({ key }) => key);
+    const waiting = [
+      ...[...state.groups.values()].filter((group) => pair.some((idc) => needsSlavesIn(group, idc))),
+      ...[...state.brokerSets.values()].filter((set) => pair.some((idc) => waitsForIdc(set, idc))),
+    ].map(({ key }) => key);
     const split = new Set([...new Set([...keysOf(following), ...waiting])].filter(isSplit));
     const stopped = [...keysOf(following.filter(isOutage)), ...waiting].filter((key) => split.has(key));
     return { split, stopped: new Set(stopped.sort()) };

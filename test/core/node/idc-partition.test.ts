@@ -47,8 +47,8 @@ test('a group that the cut line blocks is listed beneath it, also by the next le
     group.tier
       .loop(WITNESS)
       .alerts()
-      .flatMap(({ name, severity, causedBy }) =>
-        severity === 'critical' ? `${causedBy ? '>' : ''}${name}` : [],
+      .flatMap(({ name, subject, severity, causedBy }) =>
+        severity === 'critical' ? `${causedBy ? '>' : ''}${subject.group ?? name}` : [],
       )
       .sort();
   for (const cut of SERVERS) CUTS[cut](group);
@@ -58,13 +58,13 @@ test('a group that the cut line blocks is listed beneath it, also by the next le
     messageOf(group) ?? '',
     /Taking no writes: main\/orders\..*group set orders --on-shortage degrade/,
   );
-  assert.deepEqual(critical(), ['>shortage', 'idcsPartitioned']);
+  assert.deepEqual(critical(), ['>main/orders', 'idcsPartitioned']);
   group.tier.input(group.leader, { kind: 'handOver' });
   group.tier.run(15_000);
-  assert.deepEqual(critical(), ['>shortage', 'idcsPartitioned']);
+  assert.deepEqual(critical(), ['>main/orders', 'idcsPartitioned']);
   group.servers.kill(A2);
   group.tier.run(5_000);
-  assert.deepEqual(critical(), ['idcsPartitioned', 'shortage']);
+  assert.deepEqual(critical(), ['idcsPartitioned', 'main/orders']);
 });
 
 test('a cut line pages for the clients that stay in an evacuated IDC', () => {
