@@ -56,13 +56,15 @@ export const PROTECTED_SHARE = 1 / 8;
 export class FairQuota<Entry> {
   readonly #limit: number;
   readonly #protected: number;
+  readonly #mayEvict: (entry: Entry) => boolean;
   readonly #accounts = new Map<string, Account<Entry>>();
   /** The accounts that exceed their protected share. Only a few fit into the limit, so a request may scan them. */
   readonly #large = new Set<Account<Entry>>();
   readonly #slots = new Map<Entry, Slot<Entry>>();
   #used = 0;
 
-  constructor(limit: number) {
+  constructor(limit: number, mayEvict: (entry: Entry) => boolean = () => true) {
+    this.#mayEvict = mayEvict;
     this.#limit = limit;
     this.#protected = PROTECTED_SHARE * limit;
   }
@@ -124,6 +126,7 @@ export class FairQuota<Entry> {
     const evictions: Entry[] = [];
     let largestUses = largest.used;
     for (let slot = largest.newest; slot !== null && largestUses > largestKeeps; slot = slot.older) {
+      if (!this.#mayEvict(slot.entry)) continue;
       evictions.push(slot.entry);
       largestUses -= slot.size;
       missing -= slot.size;

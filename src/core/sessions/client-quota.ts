@@ -73,12 +73,17 @@ export type ClientUse = { readonly party: string; readonly clients: number; read
 
 /** `Holder` is a session or a polled list. */
 export class ClientQuota<Holder> {
-  readonly #clients = new FairQuota<Holder>(SESSION_LIMITS.clients);
-  readonly #bytes = new FairQuota<Holder>(SESSION_LIMITS.bytes);
+  readonly #clients: FairQuota<Holder>;
+  readonly #bytes: FairQuota<Holder>;
   readonly #evict: (holder: Holder, refusal: Result<never>) => void;
 
   /** `evict` has to end the holder, and to release it. */
-  constructor(evict: (holder: Holder, refusal: Result<never>) => void) {
+  constructor(
+    evict: (holder: Holder, refusal: Result<never>) => void,
+    mayEvict?: (holder: Holder) => boolean,
+  ) {
+    this.#clients = new FairQuota(SESSION_LIMITS.clients, mayEvict);
+    this.#bytes = new FairQuota(SESSION_LIMITS.bytes, mayEvict);
     this.#evict = evict;
   }
 

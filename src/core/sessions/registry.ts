@@ -95,7 +95,11 @@ export class SessionRegistry {
   /** Sessions whose held answer may be due. */
   readonly #toAnswer = new Set<Session>();
   readonly #totals = { producer: noOutcomes(), consumer: noOutcomes(), movedQueues: 0, refusedClients: 0 };
-  readonly #quota = new ClientQuota<Session | Polled>((holder, refusal) => this.#evict(holder, refusal));
+  readonly #quota = new ClientQuota<Session | Polled>(
+    (holder, refusal) => this.#evict(holder, refusal),
+    // Evicted consumers without a session go on reading, and their group's sessions would get the same queues.
+    (holder) => 'report' in holder || holder.roster.enrolled.size === 0,
+  );
   readonly #polled = new WeakMap<PolledList, Polled>();
   #news: TopicNews;
   #hasStateChanged = false;

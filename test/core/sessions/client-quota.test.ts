@@ -95,6 +95,19 @@ test('a poll that is evicted is answered, and frees its members', () => {
   assert.equal(world.report(reportOf('noisy-again')), 'ok');
 });
 
+test('a poll is not evicted while sessions of its group would get its queues', () => {
+  const world = twoApplications();
+  assert.equal(world.report(reportOf('with-session')), 'ok');
+  const outcomes: string[] = [];
+  for (let poll = 0; poll < 20; poll += 1) {
+    const length = poll === 0 ? 249 : 250;
+    const members = Array.from({ length }, (_, number) => ({ member: `m${poll}-${number}`, idc: null }));
+    world.send(pollOf(members), (reply) => outcomes.push(reply.ok ? 'ok' : reply.refusal.code));
+  }
+  assert.equal(world.report(QUIET_CONSUMER), 'ok');
+  assert.ok(!outcomes.includes('limitReached'));
+});
+
 test("large reports leave bytes for another application's, and room in the list of clients", () => {
   const world = twoApplications();
   const producers = fill(world, { ...NOISY_PRODUCER, topics: LONG_TOPICS });
