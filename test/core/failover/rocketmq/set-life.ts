@@ -11,6 +11,7 @@ import { type BrokerTier, IDC_A, IDC_B, NODES } from './broker-tier.ts';
 const FAULTS_MS = 40_000;
 /** Many cuts outlast the short timeout, and none outlasts the long one. */
 const KERNEL_TIMEOUTS_MS = [3_000, 6_000, 900_000];
+const REJOINED_MS = 2_000;
 const SLAVE_DROPPED_MS = 6_000;
 
 type Picker = <Value>(from: readonly Value[]) => Value;
@@ -62,8 +63,10 @@ function freeze(world: BrokerTier, id: number): void {
   if (world.broker(id).state === 'up') world.broker(id).state = 'silent';
 }
 
-/** A slave hangs while producers write, and no other fault comes before the nodes have had time to drop it. */
+/** A slave of a sound set hangs while producers write, and no other fault comes before the nodes can have dropped it. */
 export const silenceSlave: Fault = (world, pick) => {
+  repair(world);
+  world.run(REJOINED_MS);
   world.isIdle = false;
   freeze(world, pick(world.brokers.filter(({ id }) => id !== world.set.master)).id);
   world.run(SLAVE_DROPPED_MS);
