@@ -193,6 +193,7 @@ export class Runtime {
       routesRevision: () => this.#loop.routesRevision(),
       masterStanding: (group) => this.#loop.masterStanding(group, now()),
       successor: () => this.#loop.successor(),
+      meetsPredecessor: () => this.#loop.meetsPredecessor(now()),
       isCurrent: () => this.#loop.isCurrent(now()),
       status: () => this.#loop.status(now()),
       evidence: (group) => this.#loop.evidence(group, now()),

@@ -42,6 +42,8 @@ export type WebhookCall = {
   readonly notice: Notice;
   /** The tier that has opened the page, if the call is not from the replicated queue. It may be a replaced one. */
   readonly tierId?: string;
+  /** The call resolves a page that the receiver may not know. It is not repeated if the receiver rejects it. */
+  readonly mayBeUnknown?: boolean;
   /**
    * Lines for a chat message that list the alerts which this alert has caused, as of the time of the call. Those alerts
    * get no webhook calls of their own.

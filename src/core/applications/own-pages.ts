@@ -119,11 +119,12 @@ export class OwnPages {
   }
 
   calls(): WebhookCall[] {
-    return this.list().flatMap(({ notice, tierId }) =>
-      (['raised', 'cleared'] as const).flatMap((event) =>
-        notice[event] === null ? [] : { event, notice, ...(tierId !== null && { tierId }) },
-      ),
-    );
+    return this.list().flatMap(({ kind, notice, tierId }) => {
+      const mayBeUnknown = kind === 'guessed' || kind === 'leftOpen';
+      return (['raised', 'cleared'] as const).flatMap((event) =>
+        notice[event] === null ? [] : { event, notice, mayBeUnknown, ...(tierId !== null && { tierId }) },
+      );
+    });
   }
 
   /** `id` tells this call from an earlier one about the same alert. */
@@ -183,6 +184,13 @@ export class OwnPages {
     this.#queued = [];
   }
 
+  /** Raises the open pages about groups again, because another tier's node may have resolved pages with the same ids. */
+  raiseAgain(state: PagingState): void {
+    for (const [pageId, notice] of queuedNotices(state))
+      if (isPage(notice) && notice.subject.group !== undefined && this.#resolved.size < OWN_PAGE_LIMITS.pages)
+        this.#resolved.add(pageId);
+  }
+
   noteSuccessor({ successor }: PagingState): void {
     this.#successorId = successor?.rank.id ?? this.#successorId;
   }
@@ -193,7 +201,7 @@ export class OwnPages {
     const voters = [...members.values()]
       .filter(({ isLearner }) => !isLearner)
       .map(({ name, sinceIndex = 0 }) => ({ name, sinceIndex }));
-    if (this.#tierId === tierId) this.#followVoters(state, voters, wallMs);
+    if (this.#tierId === tierId) this.#followVoters(state, self, voters, wallMs);
     else if (this.#tierId !== null) this.#followRecovery(state, self, wallMs);
     this.#followResumption(voters, wallMs);
     const open = queuedNotices(state);
@@ -228,12 +236,18 @@ export class OwnPages {
     this.#successorId = null;
   }
 
-  /** A node that was replaced or removed has lost its own record. */
-  #followVoters({ tierId, predecessors }: PagingState, voters: PageRecord['voters'], wallMs: number): void {
+  /**
+   * A node that was replaced or removed has lost its own record. It may also be the survivor of a recovery that was given
+   * up, which has resolved this tier's pages.
+   */
+  #followVoters(state: PagingState, self: NodeName, voters: PageRecord['voters'], wallMs: number): void {
+    const { tierId, predecessors } = state;
     const missingIn = (others: PageRecord['voters']) => (one: PageRecord['voters'][number]) =>
       !others.some(({ name, sinceIndex }) => name === one.name && sinceIndex === one.sinceIndex);
-    for (const { name } of this.#voters.filter(missingIn(voters)))
-      this.#guess(tierId, isolationPageId(name), wallMs);
+    const gone = this.#voters.filter(missingIn(voters));
+    for (const { name } of gone) this.#guess(tierId, isolationPageId(name), wallMs);
+    const firstRemaining = this.#voters.find((voter) => !gone.includes(voter));
+    if (gone.length > 0 && firstRemaining?.name === self) this.raiseAgain(state);
     const predecessor = predecessors.at(-1);
     if (predecessor !== undefined && this.#voters.length < WHOLE_TIER && voters.length >= WHOLE_TIER)
       this.#guess(predecessor, REPLACEMENT_PAGE_ID, wallMs);

@@ -34,6 +34,7 @@ export type StandbyView = {
   /** The last index of this node's log. */
   readonly lastIndex: number;
   readonly isCurrent: boolean;
+  readonly meetsPredecessor: boolean;
   readonly nodes: {
     readonly self: NodeName;
     readonly nodes: readonly { readonly node: NodeName; readonly state: string }[];
@@ -72,6 +73,8 @@ export class StandbyPager {
   #currentSinceMs = Infinity;
   #withoutMajoritySinceMs = Infinity;
   #stoppingSinceMs: number | null = null;
+  /** When to raise this tier's pages again. It is infinite once that is done, for as long as the old nodes run. */
+  #raiseAgainMs: number | null = null;
 
   /** `saved` is the last {@link record} of this node's previous process. */
   constructor(saved: PageRecord | null) {
@@ -94,6 +97,7 @@ export class StandbyPager {
     else if (isolation !== undefined) this.#pageForIsolation(isolation, view, now);
     if (isCurrent) {
       this.#withoutMajoritySinceMs = Infinity;
+      this.#answerPredecessor(view, now);
       this.#own.follow(view.state, view.nodes.self, now.wallMs);
       this.#reviewOwnPages(view, now);
       this.#pageForUnqueued(view, now);
@@ -135,10 +139,19 @@ export class StandbyPager {
       .list()
       .find(({ kind, notice }) => kind === 'ofNode' && isNamed(notice, 'tierReplaced'));
     if (page === undefined) return false;
-    if (heardNodes(view).length > 1)
-      return monotonicMs - this.#stoppingSinceMs < STANDBY_TIMES.othersStoppedMs;
-    this.#own.resolve(page, wallMs);
+    if (heardNodes(view).length === 1) this.#own.resolve(page, wallMs);
+    // Another node will resolve the page. If this node is started again after that, it has to page anew.
+    else if (monotonicMs - this.#stoppingSinceMs >= STANDBY_TIMES.othersStoppedMs) this.#own.forget(page);
     return true;
+  }
+
+  /** Returning nodes of the replaced tier resolve its pages. Only PagerDuty can tell those from this tier's own. */
+  #answerPredecessor({ meetsPredecessor, state }: StandbyView, { monotonicMs }: Instant): void {
+    if (meetsPredecessor) this.#raiseAgainMs ??= monotonicMs + STANDBY_TIMES.caughtUpMs;
+    else if (this.#raiseAgainMs === Infinity) this.#raiseAgainMs = null;
+    if (this.#raiseAgainMs === null || monotonicMs < this.#raiseAgainMs) return;
+    this.#raiseAgainMs = Infinity;
+    this.#own.raiseAgain(state);
   }
 
   #hasPage(alertId: string): boolean {

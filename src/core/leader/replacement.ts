@@ -21,6 +21,7 @@ export class Replacement {
   readonly #state: () => MetadataState;
   #met: Successor | null = null;
   #metMs = Number.NEGATIVE_INFINITY;
+  #predecessorMetMs = Number.NEGATIVE_INFINITY;
   #proposeDueMs = Number.NEGATIVE_INFINITY;
 
   constructor(state: () => MetadataState) {
@@ -29,9 +30,15 @@ export class Replacement {
 
   /** Takes the authenticated rank of another tier that runs. This tier stops if that tier succeeds it. */
   meet(other: Successor, nowMs: number): void {
+    if (this.#state().predecessors.includes(other.rank.id)) this.#predecessorMetMs = nowMs;
     if (!isSucceededBy(this.#state(), other.rank)) return;
     this.#met = other;
     this.#metMs = nowMs;
+  }
+
+  /** Whether a node of a tier that this one has replaced runs, and reaches this node. */
+  meetsPredecessor(nowMs: number): boolean {
+    return nowMs - this.#predecessorMetMs < GONE_AFTER_MS;
   }
 
   /** Ends a stop that is not committed. A successor that still runs is soon met again. */

@@ -57,6 +57,8 @@ export type NodeApi = {
   isCurrent(): boolean;
   /** The tier that has replaced this one, if this node knows of any. */
   successor?(): Successor | null;
+  /** Whether a node of a tier that this one has replaced runs, and reaches this node. */
+  meetsPredecessor?(): boolean;
   /** Whether clients may be told a master of this group, and which. */
   masterStanding(group: GroupKey): MasterStanding;
   status(): NodeStatus;

@@ -325,6 +325,10 @@ export class NodeLoop {
     return this.#coordinator.isReplaced() ? { ...status, role: 'follower', leader: null } : status;
   }
 
+  meetsPredecessor({ monotonicMs }: Instant): boolean {
+    return this.#coordinator.replacement.meetsPredecessor(monotonicMs);
+  }
+
   successor(): Successor | null {
     return this.#coordinator.replacement.successor();
   }

@@ -95,6 +95,7 @@ export class StandbySide {
     const deadline = AbortSignal.timeout(LAST_CALL.withinMs);
     while (this.#pager.stop(this.#view(), this.#side.clock.now()) && !deadline.aborted)
       await sleep(LAST_CALL.lookEveryMs);
+    this.#save();
   }
 
   #save(): void {
@@ -109,6 +110,7 @@ export class StandbySide {
       leader,
       lastIndex,
       isCurrent: nodeApi.isCurrent(),
+      meetsPredecessor: nodeApi.meetsPredecessor?.() ?? false,
       nodes: nodeApi.nodeHealth(),
       alerts: nodeApi.alerts(),
       nodeAlerts: this.#operators.nodeAlerts(),

@@ -155,7 +155,9 @@ export class Deliveries {
       const calls = [first, ...(isChat ? together : [])] as const;
       const { wallMs } = brokers.clock.now();
       const message = { calls, application, tierId: first.tierId ?? tierId, wallMs, isSummary };
-      const failure = await callWebhook(target.value, message, brokers.webhooks);
+      const answered = await callWebhook(target.value, message, brokers.webhooks);
+      const wasNotOpen = answered?.mayMeanUnknown === true && calls.every(({ mayBeUnknown }) => mayBeUnknown);
+      const failure = wasNotOpen ? null : answered;
       if (failure !== null && !failure.isOfContent) return this.#failed(key, webhook, failure);
       this.#failures.delete(key);
       if (failure !== null && isChat && !isSummary) {

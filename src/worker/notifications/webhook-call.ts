@@ -81,6 +81,8 @@ export type WebhookFailure = {
   readonly retryAfterMs?: number;
   /** Whether the receiver objects to what this message says, so that a retry cannot succeed. */
   readonly isOfContent?: boolean;
+  /** Whether the status is one with which a receiver may refuse to resolve an incident that it does not have. */
+  readonly mayMeanUnknown?: boolean;
   /** Whether the call got no answer at all, as when this node's site is cut off. */
   readonly isUnanswered?: boolean;
 };
@@ -90,6 +92,7 @@ export type WebhookFailure = {
  * among them, because receivers also use it for a wrong secret or a revoked URL.
  */
 const CONTENT_STATUSES = [413, 422];
+const UNKNOWN_INCIDENT_STATUSES = [400, 404, 409, 410, 422];
 
 function failureIn(answer: PostAnswer, format: Format, host: string): WebhookFailure | null {
   const { status, retryAfterMs, proxy } = answer;
@@ -102,6 +105,7 @@ function failureIn(answer: PostAnswer, format: Format, host: string): WebhookFai
     reason: `${sender} answered with status ${status}${note}`,
     retryAfterMs,
     isOfContent: CONTENT_STATUSES.includes(status) || refusal?.isOfContent === true,
+    mayMeanUnknown: UNKNOWN_INCIDENT_STATUSES.includes(status),
   };
 }
 

@@ -37,6 +37,7 @@ class PagedTier {
   replaced: string[] = [];
   down: string[] = [];
   isChat = false;
+  meetPredecessor: string[] = [];
   /** The open incidents, under keys that include the tier, as at PagerDuty. */
   readonly open = new Set<string>();
 
@@ -66,6 +67,7 @@ class PagedTier {
       leader: LEADER,
       lastIndex: this.lastIndex,
       isCurrent: names.length === 0,
+      meetsPredecessor: this.meetPredecessor.includes(self),
       nodes: { self, nodes: NODES.map(({ node }) => ({ node, state: isHeard(node) ? 'up' : 'silent' })) },
       alerts: this.alerts,
       nodeAlerts: names.map((name) => ({ name, message: `${self} has a problem.` })),
@@ -250,8 +252,7 @@ test('the survivor of a recovery resolves the pages of the old tier, under the k
 test('a replaced tier resolves its pages, and its last node resolves the page about that when it stops', () => {
   const tier = new PagedTier();
   const stop = (name: string): void => {
-    tier.pagers.get(nodeName(name))?.stop(tier.viewOf(nodeName(name)), tier.now);
-    tier.run(2);
+    while (tier.pagers.get(nodeName(name))?.stop(tier.viewOf(nodeName(name)), tier.now)) tier.run(1);
     tier.down.push(name);
   };
   tier.alerts = [full];
@@ -264,6 +265,25 @@ test('a replaced tier resolves its pages, and its last node resolves the page ab
   stop('a');
   assert.deepEqual([...tier.open], ['old tierReplaced/tier']);
   stop('w');
+  assert.deepEqual([...tier.open], []);
+  tier.restart('a');
+  tier.down = ['b', 'w'];
+  assert.deepEqual(tier.run(5), ['a raised tierReplaced']);
+});
+
+test("a tier raises its pages again, once, after another tier's node may have resolved them", () => {
+  const tier = new PagedTier();
+  tier.alerts = [full];
+  tier.run(5);
+  tier.meetPredecessor = ['b'];
+  assert.deepEqual(tier.run(120), ['b raised masterFull']);
+  tier.admit('w', 30);
+  assert.deepEqual(
+    tier.run(60).filter((call) => call.endsWith('masterFull')),
+    ['a raised masterFull'],
+  );
+  tier.alerts = [];
+  tier.run(60);
   assert.deepEqual([...tier.open], []);
 });
 

@@ -83,6 +83,7 @@ export class Pager {
       leader,
       lastIndex,
       isCurrent: loop.isCurrent(now),
+      meetsPredecessor: loop.meetsPredecessor(now),
       nodes: loop.nodeHealth(now),
       alerts: loop.alerts(),
       nodeAlerts: nodeAlertsOf(node, worker),

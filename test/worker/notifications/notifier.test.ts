@@ -7,6 +7,7 @@ import { type TestContext, test } from 'node:test';
 import { type Alert, type AlertFinding, withCause } from '../../../src/core/alerts/board.ts';
 import { PAGE_TIMES } from '../../../src/core/alerts/paging-times.ts';
 import { aboutGroup, aboutIdc } from '../../../src/core/alerts/subject.ts';
+import { noticed, OPERATORS, type WebhookCall } from '../../../src/core/applications/notices.ts';
 import type { ClientRequest } from '../../../src/core/leader/requests.ts';
 import { nodeName, parseGroupKey, siteName } from '../../../src/core/primitives/identifiers.ts';
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
@@ -14,6 +15,7 @@ import { NOTIFICATION_LIMITS } from '../../../src/core/state/applications/notifi
 import { ownershipOf } from '../../../src/core/state/applications/ownership.ts';
 import { notificationCalls, StandbySide } from '../../../src/worker/node-side/notifications.ts';
 import type { NodeSide } from '../../../src/worker/node-side/ports.ts';
+import { Deliveries } from '../../../src/worker/notifications/deliveries.ts';
 import { WEBHOOK_LIMITS } from '../../../src/worker/notifications/limits.ts';
 import { Notifier } from '../../../src/worker/notifications/notifier.ts';
 import { alertFor, ledgerWith, silenceOf } from '../../core/applications/owner-fixture.ts';
@@ -400,6 +402,24 @@ test('a receiver of the standard format rejects one call for good with status 42
   world.alerts = [large, gone];
   await settled();
   assert.deepEqual(billing.heard(), ['alert.raised consumerGone', 'alert.raised backlogTooLarge']);
+});
+
+test('a receiver may reject the end of a page that it does not know, and no other call', async (t) => {
+  const receiver = await startReceiver();
+  t.after(receiver.close);
+  receiver.answer.status = 404;
+  const notice = { ...noticed(OPERATORS, large), id: 'page', raised: null, cleared: { order: 0, wallMs: 0 } };
+  const calls = [true, false].map((mayBeUnknown) => ({ event: 'cleared', notice, mayBeUnknown }) as const);
+  const clock = { now: () => ({ monotonicMs: 0, wallMs: 0 }) };
+  const ports = { node: { log: async () => undefined }, brokers: { clock, webhooks: webhookSettings() } };
+  const done: WebhookCall[] = [];
+  const deliveries = new Deliveries(ports, async (_, made) => calls.slice(done.push(...made)));
+  await deliveries.serve(new Map([[OPERATORS, { webhook: receiver.url, application: null }]]), async () => ({
+    tierId: null,
+    calls: new Map([[OPERATORS, calls]]),
+  }));
+  await eventually('the second call has failed', () => deliveries.failures.has(OPERATORS));
+  assert.deepEqual(done, calls.slice(0, 1));
 });
 
 test('the workflows at one host of Teams share a rate limit, and take turns at it', async (t) => {

@@ -204,7 +204,7 @@ export class BrokerSets {
       this.#lastShareMs = now.monotonicMs;
       this.#share(now);
       this.#reach.look(now);
-      this.#outages.noteSets();
+      this.#outages.noteSets(now);
       sets.floors.forgetRemoved(this.#context.state().brokerSets);
       if (this.#context.leads(now)) {
         this.#faults.look(now);

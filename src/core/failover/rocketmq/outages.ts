@@ -93,6 +93,8 @@ export class SetOutages {
    * change of leader neither ends the wait nor begins one.
    */
   readonly #masterDueMs = new Map<GroupName, number>();
+  /** When this node first saw that its tier was recovered or restored. Such a tier learns of all its sets anew. */
+  #restoredMs: number | null = null;
   #isNewLeader = true;
 
   constructor(sets: SetContext) {
@@ -107,15 +109,16 @@ export class SetOutages {
 
   /** Called on every node when a broker's registration was applied. */
   registered(name: GroupName, { monotonicMs }: Instant): void {
-    if (this.#sets.context.state().namedSets.get(name)?.addresses.has(0) === true)
-      this.#masterDueMs.set(name, -Infinity);
+    const hasMaster = this.#sets.context.state().namedSets.get(name)?.addresses.has(0) === true;
+    if (hasMaster || this.#isJustRestored(monotonicMs)) this.#masterDueMs.set(name, -Infinity);
     else if (!this.#masterDueMs.has(name))
       this.#masterDueMs.set(name, monotonicMs + OUTAGE_TIMES.firstRegistrationMs);
   }
 
   /** Called regularly on every node. A set that came with a snapshot is not new. */
-  noteSets(): void {
-    const { namedSets } = this.#sets.context.state();
+  noteSets({ monotonicMs }: Instant): void {
+    const { namedSets, predecessors } = this.#sets.context.state();
+    if (predecessors.length > 0) this.#restoredMs ??= monotonicMs;
     for (const name of this.#masterDueMs.keys()) if (!namedSets.has(name)) this.#masterDueMs.delete(name);
     for (const name of namedSets.keys())
       if (!this.#masterDueMs.has(name)) this.#masterDueMs.set(name, -Infinity);
@@ -163,6 +166,11 @@ export class SetOutages {
     this.#isNewLeader = false;
     for (const { subject } of this.#sets.context.alerts.list().filter(isOwnAlert))
       if (subject.group !== undefined) this.#watches.set(subject.group, { confirmation: null, outage: null });
+  }
+
+  #isJustRestored(nowMs: number): boolean {
+    if (this.#sets.context.state().predecessors.length === 0) return false;
+    return nowMs - (this.#restoredMs ?? nowMs) < OUTAGE_TIMES.firstRegistrationMs;
   }
 
   /** A set with fixed roles whose slave has registered first probably has a healthy master. */

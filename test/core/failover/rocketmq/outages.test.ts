@@ -183,6 +183,15 @@ test('a master has three minutes to register after its slave, also under the nex
   assert.match(tier.alertEvents.join(), /alertRaised takesNoWrites/);
 });
 
+test('a recovered tier does not wait for the master of a set, which it learns of anew', () => {
+  const { tier, leader } = foundedTier();
+  Object.assign(tier.loop(leader).state(), { predecessors: ['lost'] });
+  const command = registration(2, { brokerId: 1, timeoutMs: 600_000 });
+  assert.ok(tier.ask(leader, { type: 'propose', command }).ok);
+  tier.run(15_000);
+  assert.match(tier.alertEvents.join(), /alertRaised takesNoWrites/);
+});
+
 /**
  * Runs one simulation with random faults. Unlike the faults in `broker-sets-lives.test.ts`, these last long enough for
  * an alert to be due.
