@@ -93,9 +93,10 @@ export class StandbySide {
   async beforeStop(): Promise<void> {
     if (!this.#operators.tellsOperators) return;
     const deadline = AbortSignal.timeout(LAST_CALL.withinMs);
-    while (this.#pager.stop(this.#view(), this.#side.clock.now()) && !deadline.aborted)
+    while (this.#pager.stop(this.#view(), this.#side.clock.now()) && !deadline.aborted) {
+      this.#save();
       await sleep(LAST_CALL.lookEveryMs);
-    this.#save();
+    }
   }
 
   #save(): void {

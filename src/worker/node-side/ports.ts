@@ -17,6 +17,7 @@ export type NodeSide = {
     | 'figures'
     | 'nodeHealth'
     | 'isCurrent'
+    | 'meetsPredecessor'
     | 'routesRevision'
     | 'onApplied'
   >;
