@@ -49,6 +49,7 @@ function scenery(
     leads: () => true,
     takeHeldReplies: () => [],
     successor: () => null,
+    meetsPredecessor: () => false,
     nodesSharing: () => [],
     step: (input) => {
       assert.equal(depth, 0, 'inputs never nest');

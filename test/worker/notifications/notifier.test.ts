@@ -411,7 +411,8 @@ test('a receiver may reject the end of a page that it does not know, and no othe
   const notice = { ...noticed(OPERATORS, large), id: 'page', raised: null, cleared: { order: 0, wallMs: 0 } };
   const calls = [true, false].map((mayBeUnknown) => ({ event: 'cleared', notice, mayBeUnknown }) as const);
   const clock = { now: () => ({ monotonicMs: 0, wallMs: 0 }) };
-  const ports = { node: { log: async () => undefined }, brokers: { clock, webhooks: webhookSettings() } };
+  const node = { log: () => undefined } as unknown as ConstructorParameters<typeof Deliveries>[0]['node'];
+  const ports = { node, brokers: { clock, webhooks: webhookSettings() } };
   const done: WebhookCall[] = [];
   const deliveries = new Deliveries(ports, async (_, made) => calls.slice(done.push(...made)));
   await deliveries.serve(new Map([[OPERATORS, { webhook: receiver.url, application: null }]]), async () => ({
