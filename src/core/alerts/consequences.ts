@@ -5,9 +5,9 @@
  */
 
 import type { SiteName } from '../primitives/identifiers.ts';
+import { IDC_TIMES, PAGE_TIMES } from '../primitives/paging-times.ts';
 import { type Alert, isNamed } from './board.ts';
 import type { AlertName } from './catalogue.ts';
-import { IDC_TIMES, PAGE_TIMES } from './paging-times.ts';
 
 /** The alerts that a group or a broker set can get merely because some of its servers are gone. */
 const OF_GROUPS: readonly AlertName[] = [

@@ -4,9 +4,9 @@
  */
 import type { GroupKey } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
+import { OUTAGE_TIMES } from '../primitives/paging-times.ts';
 import { type Alert, isCritical } from './board.ts';
 import { pageDelayMsOf } from './consequences.ts';
-import { OUTAGE_TIMES } from './paging-times.ts';
 
 export class ReportedOutages {
   /** When each reported group was last seen to take no writes. The limit of groups bounds this map. */

@@ -8,8 +8,8 @@ import {
   mayFollowLostIdc,
   pageDelayMsOf,
 } from '../alerts/consequences.ts';
-import { PAGE_TIMES, PROMISED } from '../alerts/paging-times.ts';
 import { firstNames, groupBy } from '../primitives/lists.ts';
+import { PAGE_TIMES, PROMISED } from '../primitives/paging-times.ts';
 
 const SUBJECTS_NAMED = 3;
 

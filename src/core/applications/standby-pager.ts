@@ -6,9 +6,9 @@
 
 import { type Alert, isCritical, isNamed } from '../alerts/board.ts';
 import { pageText } from '../alerts/page-text.ts';
-import { STANDBY_TIMES } from '../alerts/paging-times.ts';
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
+import { STANDBY_TIMES } from '../primitives/paging-times.ts';
 import type { MetadataState } from '../state/state.ts';
 import { callKey, isPage, nextCalls, noticed, OPERATORS, type WebhookCall } from './notices.ts';
 import { OperatorPages } from './operator-pages.ts';

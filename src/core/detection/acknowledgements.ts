@@ -5,9 +5,9 @@
  * Every delay is a lower bound: an offset is compared with one that the master had certainly reached earlier.
  */
 
-import { OUTAGE_TIMES } from '../alerts/paging-times.ts';
 import type { ReplicaId } from '../primitives/identifiers.ts';
 import { pauseMs } from '../primitives/instant.ts';
+import { OUTAGE_TIMES } from '../primitives/paging-times.ts';
 import type { ServerReport } from './evidence.ts';
 import { isReceiving } from './suspicion.ts';
 import type { OffsetSample } from './write-rates.ts';

@@ -3,7 +3,7 @@
  * outage if they last, and hit a large share of the requests. Refusals that keep coming back without that are a trickle.
  * A single refusal, or one short run of them, is only a client's problem.
  */
-import { OUTAGE_TIMES, PAGING_TICK_MS, REFUSAL_TIMES } from '../alerts/paging-times.ts';
+import { OUTAGE_TIMES, PAGING_TICK_MS, REFUSAL_TIMES } from '../primitives/paging-times.ts';
 import { type RefusalFigures, RefusalTally, type RequestCounts } from './refusal-tally.ts';
 
 /** The share of refused requests from which the server counts as failing. */

@@ -1,5 +1,5 @@
 /** Counts a server's refused and accepted requests from a first refusal on, and the pauses between the refusals. */
-import { REFUSAL_TIMES } from '../alerts/paging-times.ts';
+import { REFUSAL_TIMES } from '../primitives/paging-times.ts';
 
 export type RequestCounts = { refused: number; accepted: number };
 

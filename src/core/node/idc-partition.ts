@@ -8,13 +8,13 @@
 import { type Alert, type AlertFinding, isCritical, isNamed } from '../alerts/board.ts';
 import { causeOf, followsCutLine, mayFollowCutLine } from '../alerts/consequences.ts';
 import { isOutage } from '../alerts/outages.ts';
-import { IDC_TIMES, PAGING_TICK_MS } from '../alerts/paging-times.ts';
 import { ReportedOutages } from '../alerts/reported-outages.ts';
 import { aboutIdc } from '../alerts/subject.ts';
 import type { Context } from '../leader/context.ts';
 import { must } from '../primitives/assert.ts';
 import type { GroupKey, SiteName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
+import { IDC_TIMES, PAGING_TICK_MS } from '../primitives/paging-times.ts';
 import { findGroup, findReplica, masterOf } from '../state/queries.ts';
 import { findBrokerSetByKey, masterBrokerOf } from '../state/rocketmq/broker-set-queries.ts';
 import { idcsOf } from '../state/rotations/report-queries.ts';

@@ -6,7 +6,6 @@
 import { type Alert, type AlertFinding, isCritical, isNamed } from '../alerts/board.ts';
 import { causeOf } from '../alerts/consequences.ts';
 import { isOutage } from '../alerts/outages.ts';
-import { IDC_TIMES, PAGING_TICK_MS } from '../alerts/paging-times.ts';
 import { ReportedOutages } from '../alerts/reported-outages.ts';
 import { aboutIdc } from '../alerts/subject.ts';
 import { outageOf } from '../failover/redis/detection/outage.ts';
@@ -14,6 +13,7 @@ import type { Context } from '../leader/context.ts';
 import { counted } from '../primitives/figure-text.ts';
 import { type GroupKey, type GroupName, groupKey, type SiteName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
+import { IDC_TIMES, PAGING_TICK_MS } from '../primitives/paging-times.ts';
 import { publishedWaitCount } from '../promotion/write-rule.ts';
 import { majorityOf } from '../raft/quorum.ts';
 import { activeSyncSet, findGroup, findReplica } from '../state/queries.ts';

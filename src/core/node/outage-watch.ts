@@ -6,7 +6,6 @@
 
 import { isNamed } from '../alerts/board.ts';
 import { isOutage } from '../alerts/outages.ts';
-import { OUTAGE_TIMES, PROMISED } from '../alerts/paging-times.ts';
 import { aboutGroup } from '../alerts/subject.ts';
 import { outageOf } from '../failover/redis/detection/outage.ts';
 import { progressOf, recordProgress } from '../failover/redis/detection/progress.ts';
@@ -19,6 +18,7 @@ import type { Context } from '../leader/context.ts';
 import { GroupSweep } from '../leader/rules.ts';
 import type { GroupKey } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
+import { OUTAGE_TIMES, PROMISED } from '../primitives/paging-times.ts';
 import type { BrokerGroup } from '../state/state.ts';
 import { awaitsFirstProbes } from './watching.ts';
 

@@ -1,8 +1,8 @@
 /** Makes the waiting calls of webhooks: in order for each receiver, within its rate limit, and with retries. */
 import { isNamed } from '../../core/alerts/board.ts';
-import { PAGE_TIMES } from '../../core/alerts/paging-times.ts';
 import { callKey, OPERATORS, type WebhookCall } from '../../core/applications/notices.ts';
 import { sortedBy } from '../../core/primitives/lists.ts';
+import { PAGE_TIMES } from '../../core/primitives/paging-times.ts';
 import type { Application } from '../../core/state/applications/application.ts';
 import type { FeaturePorts } from '../feature.ts';
 import type { WaitingCalls } from '../node-side/notifications.ts';

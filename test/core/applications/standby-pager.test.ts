@@ -3,7 +3,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Alert } from '../../../src/core/alerts/board.ts';
-import { STANDBY_TIMES } from '../../../src/core/alerts/paging-times.ts';
 import { aboutGroup } from '../../../src/core/alerts/subject.ts';
 import { callKey, NoticeWatch, nextCalls, OPERATORS } from '../../../src/core/applications/notices.ts';
 import { pageRecordSchema } from '../../../src/core/applications/own-pages.ts';
@@ -14,6 +13,7 @@ import {
   parseGroupKey,
   siteName,
 } from '../../../src/core/primitives/identifiers.ts';
+import { STANDBY_TIMES } from '../../../src/core/primitives/paging-times.ts';
 import { NOTIFICATION_LIMITS } from '../../../src/core/state/applications/notifications.ts';
 import { alertOf } from '../../support/alerts.ts';
 import { ledgerWith } from './owner-fixture.ts';

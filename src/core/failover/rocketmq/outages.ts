@@ -5,7 +5,6 @@
  */
 
 import { type Alert, type AlertFinding, isCritical, isNamed } from '../../alerts/board.ts';
-import { OUTAGE_TIMES, PROMISED } from '../../alerts/paging-times.ts';
 import { aboutBrokerSet } from '../../alerts/subject.ts';
 import { commandLine, shellWord } from '../../primitives/command-line.ts';
 import {
@@ -16,6 +15,7 @@ import {
   keyParts,
 } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
+import { OUTAGE_TIMES, PROMISED } from '../../primitives/paging-times.ts';
 import { writeRefusalOf } from '../../state/rocketmq/acknowledgements.ts';
 import { masterBrokerOf, wasNeverMastered } from '../../state/rocketmq/broker-set-queries.ts';
 import { type Broker, type BrokerSet, PERMISSION_BITS } from '../../state/rocketmq/broker-set-state.ts';

@@ -2,7 +2,7 @@
  * Detects from failed probe messages that a master refuses the writes of every producer. Neither a broker's heartbeats
  * nor a Redis server's `INFO` show this condition.
  */
-import { OUTAGE_TIMES } from '../../alerts/paging-times.ts';
+import { OUTAGE_TIMES } from '../../primitives/paging-times.ts';
 import type { GroupRecord, Judging } from './group-record.ts';
 
 /** The phrase that a probe's error contains if the writes of a Redis master are paused. */

@@ -5,7 +5,6 @@
 
 import { isNamed } from '../../../alerts/board.ts';
 import type { AlertName } from '../../../alerts/catalogue.ts';
-import { PROMISED } from '../../../alerts/paging-times.ts';
 import { aboutGroup, aboutServer } from '../../../alerts/subject.ts';
 import { LOCKED_OUT, type ServerReport, wasNotAsked } from '../../../detection/evidence.ts';
 import { isReceiving, silentLinkForMs } from '../../../detection/suspicion.ts';
@@ -13,6 +12,7 @@ import type { Context } from '../../../leader/context.ts';
 import type { GroupRun } from '../../../leader/group-run.ts';
 import type { ReplicaId } from '../../../primitives/identifiers.ts';
 import type { Instant } from '../../../primitives/instant.ts';
+import { PROMISED } from '../../../primitives/paging-times.ts';
 import { isMember } from '../../../promotion/change-view.ts';
 import { isSetAside } from '../../../promotion/draining.ts';
 import { activeSyncSet } from '../../../state/queries.ts';
