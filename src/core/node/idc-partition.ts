@@ -10,6 +10,7 @@ import { causeOf, followsCutLine, mayFollowCutLine } from '../alerts/consequence
 import { isOutage } from '../alerts/outages.ts';
 import { ReportedOutages } from '../alerts/reported-outages.ts';
 import { aboutIdc } from '../alerts/subject.ts';
+import { outageOf } from '../failover/redis/detection/outage.ts';
 import type { Context } from '../leader/context.ts';
 import { must } from '../primitives/assert.ts';
 import type { GroupKey, SiteName } from '../primitives/identifiers.ts';
@@ -22,7 +23,7 @@ import type { MetadataState } from '../state/state.ts';
 import type { HealthViews } from './lost-idcs.ts';
 import type { NodeHealth } from './node-health.ts';
 import { type Reach, SERVER_KINDS, type ServerKind, serverReach } from './server-reach.ts';
-import { groupsSentence, needsSlavesIn, waitsForIdc, wayOutSentences } from './stopped-groups.ts';
+import { groupsSentence, waitsForIdc, wayOutSentences } from './stopped-groups.ts';
 
 /** A pair's score rises with each check that finds it cut, and falls with each other. So one stray answer clears nothing. */
 const SCORE = { raises: IDC_TIMES.lineCutMs / PAGING_TICK_MS, clears: 3 } as const;
@@ -154,8 +155,8 @@ export class IdcPartitionWatch {
   }
 
   /**
-   * The split groups, and those among them that take no writes. A group or broker set that waits for the other IDC
-   * counts as stopped before it has an alert, because that alert may come only after the page about the line.
+   * The split groups, and those among them that take no writes. A group or broker set counts as stopped before it
+   * has an alert of its own, because that alert may come only after the page about the line.
    */
   #groupsAcross(
     pair: Pair,
@@ -176,7 +177,7 @@ export class IdcPartitionWatch {
       alerts.flatMap(({ subject }) => subject.group ?? []);
     const following = raised.filter(mayFollowCutLine);
     const waiting = [
-      ...[...state.groups.values()].filter((group) => pair.some((idc) => needsSlavesIn(group, idc))),
+      ...[...state.groups.values()].filter((group) => outageOf(this.#context, group, now) !== null),
       ...[...state.brokerSets.values()].filter((set) => pair.some((idc) => waitsForIdc(set, idc))),
     ].map(({ key }) => key);
     const split = new Set([...new Set([...keysOf(following), ...waiting])].filter(isSplit));

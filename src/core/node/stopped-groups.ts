@@ -4,11 +4,11 @@ import { isOutage } from '../alerts/outages.ts';
 import { commandFor, commandLine } from '../primitives/command-line.ts';
 import type { GroupKey, SiteName } from '../primitives/identifiers.ts';
 import { firstNames } from '../primitives/lists.ts';
-import { acknowledgingCount, activeSyncSet, findGroup, findReplica, masterOf } from '../state/queries.ts';
+import { findGroup } from '../state/queries.ts';
 import { requiredMembersOf } from '../state/rocketmq/acknowledgements.ts';
 import { findBrokerSetByKey, masterBrokerOf } from '../state/rocketmq/broker-set-queries.ts';
 import type { BrokerSet } from '../state/rocketmq/broker-set-state.ts';
-import type { BrokerGroup, MetadataState } from '../state/state.ts';
+import type { MetadataState } from '../state/state.ts';
 
 const GROUPS_NAMED = 3;
 /** A page has room for this many commands. */
@@ -24,14 +24,6 @@ export function waitsForIdc(set: BrokerSet, idc: SiteName): boolean {
   const required = master === null ? [] : requiredMembersOf(set, master);
   const awaited = required.filter((id) => set.syncStateSet.includes(id));
   return awaited.length > 0 && awaited.every((id) => set.brokers.get(id)?.site === idc);
-}
-
-/** Whether the group blocks on shortage, and cannot acknowledge a write without its slaves in this IDC. */
-export function needsSlavesIn(group: BrokerGroup, idc: SiteName): boolean {
-  const set = activeSyncSet(group);
-  if (set === null || group.onShortage !== 'block' || masterOf(group)?.site === idc) return false;
-  const others = set.members.filter(({ replica }) => findReplica(group, replica)?.site !== idc);
-  return others.length < set.members.length && others.length < acknowledgingCount(set);
 }
 
 type WayOut = { readonly purpose: string; readonly command: string };

@@ -82,7 +82,7 @@ const LONGEST_HOLD_MS = NOTICED_MS + PROMISED.alertedWithinMs;
 export const PAGE_TIMES = {
   /** A page keeps its first text. So `idcLost` waits until the failovers have ended, or are known to be blocked. */
   idcLostMs: PROMISED.pagedWithinMs,
-  /** The state shows which groups a cut line stops, so its page hardly waits. */
+  /** The groups that a cut line stops are known when it is, so its page hardly waits. */
   cutLineMs: NOTICED_MS,
   /** A node that reaches the receiver again holds `idcLost` back for this time, in which it would meet a successor. */
   reconnectedMs: PROMISED.pagedWithinMs,
