@@ -59,5 +59,8 @@ test('a recovery is refused while the other nodes may only be hidden', long('ope
   assert.match(await plan('--assume-lost '), /without pollux-a, pollux-w.*The brokers were not asked/s);
 
   await Promise.all([inIdcA.kill(), witness.kill()]);
-  assert.match(await plan('--unsafe '), /is now a tier of its own.*No node of this tier listens/s);
+  // A firewall that rejects all connections would look the same.
+  await assert.rejects(plan('--unsafe '), /may be the one that is cut off/);
+  const recovered = await plan('--unsafe --assume-lost ');
+  assert.match(recovered, /is now a tier of its own.*No node of this tier listens/s);
 });

@@ -219,6 +219,8 @@ const nodeReportSchema = z.object({
   /** The tier's recent handovers for slow writes, as far as the sender knows. It is left out if there were none. */
   slowHandovers: z.object({ count: countSchema, lastMsAgo: millisecondsSchema }).optional(),
   heard: z.array(z.object({ node: nodeNameSchema, ageMs: millisecondsSchema })),
+  /** Set while the sender follows a leader. Older releases leave it out. */
+  hasLeader: z.literal(true).optional(),
 });
 export type NodeReport = Message<typeof nodeReportSchema>;
 

@@ -42,6 +42,7 @@ export type NodeHealth = {
 export type NodesView = {
   readonly self: NodeName;
   readonly nodes: readonly NodeHealth[];
+  /** For how long this node has known no leader. It is 0 while only a broken link hides the leader that its peers follow. */
   readonly leaderlessMs: number;
   /** Time since this node's loop last ran. A hanging disk stops the loop, while the listeners keep answering. */
   readonly stalledMs: number;
@@ -160,7 +161,16 @@ export class NodeWatch {
       };
     });
     const leaderlessMs = Math.min(this.listenedMs(now), now.monotonicMs - this.#leaderKnownMs);
-    return { self, nodes, leaderlessMs, stalledMs: msAgo(this.#tickedMs, now) ?? 0 };
+    // The tier works on, and `nodeLinkCut` names this node's problem.
+    const isOnlyCutOff =
+      nodes.some(({ node, state }) => node === self && state === 'partlyCut') &&
+      [...fresh.values()].some(({ report }) => report.hasLeader);
+    return {
+      self,
+      nodes,
+      leaderlessMs: isOnlyCutOff ? 0 : leaderlessMs,
+      stalledMs: msAgo(this.#tickedMs, now) ?? 0,
+    };
   }
 
   #nodes(): Context['learners'] {
@@ -173,6 +183,7 @@ export class NodeWatch {
     return {
       ...(slowDiskMs !== null && { slowDiskMs }),
       ...(slowHandovers !== undefined && { slowHandovers }),
+      ...(this.#context.leadership.leader !== null && { hasLeader: true }),
       appliedIndex: this.#context.state().appliedIndex,
       restartedMsAgo: msAgo(this.#restartedMs, now),
       heard: [...this.#context.peerHeardMs].map(([node, atMs]) => ({ node, ageMs: msAgo(atMs, now) ?? 0 })),
