@@ -202,7 +202,7 @@ export class Scene {
     }
     return {
       keys,
-      maxmemory: await client.config('GET', 'maxmemory'),
+      maxmemory: /^maxmemory:(\d+)/m.exec(await client.info('memory'))?.[1],
       hasTimeFence: (await client.info('replication')).includes('min_slaves_good_slaves'),
     };
   }
