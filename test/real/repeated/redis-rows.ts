@@ -83,7 +83,7 @@ const GROUP_ROWS: readonly Row[] = [
     },
     until: (scene) => scene.isWhole('cache'),
   }),
-  row('group set cache --cooldown 1m', 'groupChange', 'cache.cooldownMs = 60000'),
+  row('group set cache --cooldown 2m', 'groupChange', 'cache.cooldownMs = 120000'),
   row('group align orders-a --set maxmemory=1gb', 'groupAlign', 'master.maxmemory'),
   row('group reader add cache metrics --exporter --out {folder}/exporter', 'readerAdd', 'cache.readers'),
   row('group reader remove cache metrics', 'readerRemove', 'cache.readers'),
@@ -152,10 +152,14 @@ const holds = (scene: Scene) =>
     async () => (await scene.state()).reports.at(-1)?.steps[1]?.state === 'running',
   );
 
+/** The weekday in three days, so that no window opens during the test. */
+const farWeekday = (): string =>
+  new Date(Date.now() + 3 * 86_400_000).toUTCString().slice(0, 3).toLowerCase();
+
 const DRILL_ROWS: readonly Row[] = [
   row('drill rotation idc-a --hold 1h --no-wait', 'rotationBegin', 'idcStates.idc-a', { until: holds }),
   row('drill pause --reason lunch', 'rotationPause', '= lunch'),
-  row('drill resume', 'rotationResume', '= lunch'),
+  row('drill resume', 'rotationResume', 'pauses.0.endedBy'),
   row('drill abort --stay', 'rotationAbort', 'reports.0.outcome'),
   row('idc return idc-a --healthy 0', 'drillBegin', 'orders-a.master', { renews: DRILL_RECORDS }),
   row('idc evacuate idc-b', 'drillBegin', 'idcStates.idc-b', { renews: DRILL_RECORDS }),
@@ -167,16 +171,11 @@ const DRILL_ROWS: readonly Row[] = [
   row('idc return-rule --all --remove', 'returnRuleRemove', 'returnRules'),
   row('idc capacity idc-a 40MB/s', 'keyValueSet', 'keyValues'),
   row('idc capacity idc-a --remove', 'keyValueRemove', 'keyValues'),
-  // Its only weekday is quiet, so that no window opens during the test.
-  row(
-    'drill schedule set never --window 02:00-03:00 --days sun --quiet sun',
-    'scheduleSet',
-    'schedules.never',
-    {
-      renews: ['setWallMs'],
-    },
-  ),
-  row('drill schedule remove never', 'scheduleRemove', 'schedules.never'),
+  row('drill schedule set later --window 02:00-03:00 --days {day}', 'scheduleSet', 'schedules.later', {
+    given: (scene) => scene.values.set('day', farWeekday()),
+    renews: ['setWallMs'],
+  }),
+  row('drill schedule remove later', 'scheduleRemove', 'schedules.later'),
   row('automation pause --all --for 1h', 'stopAdd', 'stops.0', { renews: ['sinceWallMs', 'untilWallMs'] }),
   row('automation resume --all', 'stopResume', 'stops.0'),
 ];

@@ -7,9 +7,10 @@ import type { Redis } from 'ioredis';
 import { parseBackup } from '../../../src/backup/backup-file.ts';
 import { downloadBackup } from '../../../src/cli/backup-download.ts';
 import { ENDPOINTS, type EndpointName } from '../../../src/contract/endpoints.ts';
-import { nodeName } from '../../../src/core/primitives/identifiers.ts';
+import { clusterName, nodeName } from '../../../src/core/primitives/identifiers.ts';
 import type { MetadataState } from '../../../src/core/state/state.ts';
 import { isNote } from '../../../src/core/state/tier/history.ts';
+import { delayedKeys } from '../../../src/core/streams/delayed.ts';
 import { openDiskLog } from '../../../src/platform/disk-log/disk-log.ts';
 import { runLine, type Said } from '../../cli/run-against.ts';
 import { ANSWER_TIMEOUT_MS, eventually } from '../../support/eventually.ts';
@@ -34,6 +35,7 @@ const NOT_COMPARED: readonly string[] = [
   'accountsVersion',
   'resolved',
   'notes',
+  'pendingAlignment',
   'completeSinceWallMs',
 ];
 
@@ -196,7 +198,10 @@ export class Scene {
     const client = this.#clients.get(server) ?? server.client();
     this.#clients.set(server, client);
     const keys = new Map<string, unknown>();
-    for (const key of await client.keys(`*${WATCHED_TOPIC}*`)) {
+    for (const key of [
+      ...(await client.keys(`*${WATCHED_TOPIC}*`)),
+      ...delayedKeys(clusterName('default')),
+    ]) {
       const contents = await contentsOf(client, key);
       if (contents !== undefined) keys.set(key, contents);
     }

@@ -71,10 +71,6 @@ const STREAM_ROWS: readonly Row[] = [
   }),
   row('consumer-group remove stray', 'consumerGroupRemove', 'consumerGroups.default/stray'),
   row('topic retention forget paid stray', 'backlogForget', '= stray'),
-  row('topic stop-writes paid --for 1h', 'writeStopSet', 'paid.writeStop', {
-    renews: ['untilWallMs', 'sinceIndex'],
-  }),
-  row('topic resume-writes paid', 'writeStopSet', 'paid.writeStop'),
   row('topic abort paid', 'queueChangeAbort', 'paid.change', {
     // The unread message keeps the move from ending.
     given: (scene) =>
@@ -109,8 +105,12 @@ const APPLICATION_ROWS: readonly Row[] = [
   row('apply {folder}/shop.yaml', 'applicationApply', 'applications.default/shop', {
     given: (scene) => writeApplication(scene, 'shop', { ...withTopic('carts'), service: {} }),
   }),
-  row('service flow-rule shop pay --per-second 50', 'serviceRulesSet', '= pay'),
-  row('service breaker shop pay --errors 10', 'serviceRulesSet', '= pay'),
+  row('topic stop-writes carts --for 1h', 'writeStopSet', 'writeStop', {
+    renews: ['untilWallMs', 'sinceIndex'],
+  }),
+  row('topic resume-writes carts', 'writeStopSet', 'writeStop'),
+  row('service flow-rule shop pay --per-second 50', 'serviceRulesSet', 'flowRules.pay'),
+  row('service breaker shop pay --errors 10', 'serviceRulesSet', 'breakers.pay'),
   row('silence add shop --for 1h --reason rollout', 'silenceAdd', 'silences.0', {
     renews: ['id', 'sinceWallMs', 'untilWallMs'],
   }),
@@ -120,7 +120,9 @@ const APPLICATION_ROWS: readonly Row[] = [
       scene.values.set('silence', id);
     },
   }),
-  row('secure enforce-grants --off', 'grantPolicySet', 'enforcesGrants = false'),
+  row('secure enforce-grants --off', 'grantPolicySet', 'enforcesGrants = false', {
+    given: (scene) => scene.must('secure enforce-grants --force'),
+  }),
   row('application require --approval --force', 'applicationPolicySet', 'requiresApproval = true'),
   row('apply {folder}/visa.yaml --request launch', 'applicationApply', '= launch', {
     given: (scene) =>
