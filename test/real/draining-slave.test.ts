@@ -21,11 +21,15 @@ const WRITES = 5_000;
 const VALUE = 'x'.repeat(1_000);
 /** Longer than the group's detection time and its busy timeout. */
 const PARTITION_MS = 8_000;
+/** Longer than a probe's timeout. */
+const HANG_MS = 2_000;
 
 type Line = {
   masterPort: number;
   narrowSlavePort: number;
   hasDrained: boolean;
+  /** The newest connection of each slave, by the slave's port. */
+  readonly slaveLinks: Map<number, Socket>;
   /** Nothing that the master sends arrives, except at the slave behind the narrow line. */
   isPartitioned: boolean;
 };
@@ -35,7 +39,10 @@ function relay(line: Line, client: Socket): void {
   let slavePort: number | null = null;
   client.on('data', (chunk) => {
     const announced = /listening-port\r\n\$\d+\r\n(\d+)/.exec(chunk.toString('latin1'));
-    if (announced !== null) slavePort = Number(announced[1]);
+    if (announced !== null) {
+      slavePort = Number(announced[1]);
+      line.slaveLinks.set(slavePort, client);
+    }
     if (master.writable) master.write(chunk);
   });
   let delivered = Promise.resolve();
@@ -63,7 +70,13 @@ function relay(line: Line, client: Socket): void {
 }
 
 async function openLine(t: TestContext) {
-  const line: Line = { masterPort: 0, narrowSlavePort: 0, hasDrained: false, isPartitioned: false };
+  const line: Line = {
+    masterPort: 0,
+    narrowSlavePort: 0,
+    hasDrained: false,
+    slaveLinks: new Map(),
+    isPartitioned: false,
+  };
   const port = await freePort();
   const server = createServer({ noDelay: true }, (client) => relay(line, client)).listen(port, '127.0.0.1');
   t.after(() => void server.close());
@@ -97,6 +110,9 @@ async function groupWithSlowSlave(t: TestContext) {
 
 test('a killed master is replaced by the slave beside it, while the other slave still receives', async (t) => {
   const { ground, line, refuseConnections, master, near, epoch } = await groupWithSlowSlave(t);
+  // The nodes give up their connections to a master that hangs, and so never see them end.
+  line.isPartitioned = true;
+  await sleep(HANG_MS);
   refuseConnections();
   await master.redis.kill();
   const killedMs = performance.now();
@@ -112,7 +128,7 @@ test('a killed master is replaced by the slave beside it, while the other slave 
 test('a silent master stays as long as the slow slave receives from it', async (t) => {
   const { ground, line, master, near, epoch } = await groupWithSlowSlave(t);
   line.isPartitioned = true;
-  await near.redis.client().call('CLIENT', 'KILL', 'TYPE', 'master');
+  line.slaveLinks.get(near.redis.port)?.destroy();
   await sleep(PARTITION_MS);
   await eventually('an alert says why the failover is held back', async () =>
     (await operate(ground, 'alerts')).includes('orders-3 received from it since'),

@@ -2,12 +2,12 @@
  * Finds the slaves whose link says nothing about a killed master. Behind a narrow line, a slave goes on receiving what
  * the master has left in its socket, and learns of the closed connection only after that.
  *
- * Such a slave is *outrun* if the master shows all other signs of a crash, and another slave already holds what this one
+ * Such a slave is *outrun* if the master refuses connections, and another slave already holds what this one
  * is still receiving. If no other slave is further, the failover waits, because the data under way may be the only copy.
  * A master that is merely silent may be alive behind a partition, so all its slaves count.
  */
 import { isLockedOut, type ReplicaEvidence } from './evidence.ts';
-import { closedAtMs, type ObserverInput } from './suspicion.ts';
+import type { ObserverInput } from './suspicion.ts';
 
 type Followers = ObserverInput['followers'];
 
@@ -26,9 +26,17 @@ function isOutrunBy(slave: ReplicaEvidence | null, other: ReplicaEvidence | null
   return hasLostMaster && isFurther && atMs - answerMs - other.offsetSinceMs >= OUTRUN_MS;
 }
 
+/**
+ * Whether nothing listens at the master's address. The end of the established connection cannot be demanded too: a node
+ * that has given that connection up, because the master hung before it was killed, never sees it end.
+ */
+function refusesConnections({ refusedAtMs, heardAtMs, newest }: ReplicaEvidence): boolean {
+  // A server that refuses pollux's logins is running.
+  return refusedAtMs !== null && refusedAtMs >= (heardAtMs ?? -Infinity) && !isLockedOut(newest.outcome);
+}
+
 /** The followers that count as evidence about `master`. */
 export function withoutOutrun(master: ReplicaEvidence | null, followers: Followers): Followers {
-  // A server that refuses pollux's logins is running.
-  if (master === null || closedAtMs(master) === null || isLockedOut(master.newest.outcome)) return followers;
+  if (master === null || !refusesConnections(master)) return followers;
   return followers.filter(({ evidence }) => !followers.some((other) => isOutrunBy(evidence, other.evidence)));
 }

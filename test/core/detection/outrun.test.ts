@@ -63,6 +63,7 @@ function judged(near: readonly Seen[], outcome: ProbeOutcome = refused, isClosed
 
 test('a slave that drains its socket does not vouch for a killed master whose writes another slave holds', () => {
   assert.deepEqual(judged([linkDown(1_000n)]), REPLACED);
+  assert.deepEqual(judged([linkDown(1_000n)], refused, false), REPLACED, 'it hung before it was killed');
 });
 
 test('it vouches for the master unless a live slave of its stream has been further for a while', () => {
@@ -86,6 +87,5 @@ test('it vouches for a master whose process may still run', () => {
   const near = [linkDown(1_000n)];
   assert.deepEqual(judged(near, silent(), false), KEPT, 'a partition');
   assert.deepEqual(judged(near, silent()), KEPT, 'a partition that has ended the connection');
-  assert.deepEqual(judged(near, refused, false), KEPT, 'only new connections are refused');
   assert.deepEqual(judged(near, { kind: 'refused', error: LOCKED_OUT }), KEPT, 'it refuses the login');
 });
