@@ -126,12 +126,16 @@ export class Producers {
     });
   }
 
-  /** Asks some node that can be reached from a site. */
-  #look({ key }: TierGroup, site: SiteName, known: Terms | null): Terms | null {
-    const { world } = this.#tier;
-    const node = world.nodes[this.#random.integer(0, world.nodes.length)];
-    if (node === undefined || !node.isRunning || node.isPaused || !world.network.joins(site, node.name))
-      return known;
+  /**
+   * Asks some node. If that one cannot be reached, a hasty producer keeps its old terms, and an application asks the next
+   * node, as real clients do. Otherwise a run of bad luck would look like an outage.
+   */
+  #look({ key }: TierGroup, site: SiteName, kind: Kind, known: Terms | null): Terms | null {
+    const { nodes, network } = this.#tier.world;
+    const first = this.#random.integer(0, nodes.length);
+    const asked = [...nodes, ...nodes].slice(first, first + (kind === 'hasty' ? 1 : nodes.length));
+    const node = asked.find((one) => one.isRunning && !one.isPaused && network.joins(site, one.name));
+    if (node === undefined) return known;
     const index = node.loop().routesRevision();
     return known !== null && index < known.index
       ? known
@@ -151,7 +155,7 @@ export class Producers {
     const next = (): void => this.#later(work);
     const work = (): void => {
       if (terms === null || client === null || this.#random.integer(0, WRITES_PER_LOOK) === 0)
-        terms = this.#look(group, site, terms);
+        terms = this.#look(group, site, kind, terms);
       if (terms === null) {
         next();
         return;
