@@ -45,6 +45,10 @@ export function refuseFreshByHand(
   const client = new ModelClient(ground, server, server.place, 'clients', (refusal) => {
     if (refusal !== null) return;
     client.send([['AUTH', ADMIN.username, ADMIN.password], REFUSALS[by]], HAND_MS, () => undefined);
-    ground.after(forMs, () => client.send([ADMISSIONS[by]], HAND_MS, () => client.close()));
+    server.refusesNewClients = true;
+    ground.after(forMs, () => {
+      server.refusesNewClients = false;
+      client.send([ADMISSIONS[by]], HAND_MS, () => client.close());
+    });
   });
 }

@@ -16,11 +16,16 @@ export function truthOf(run: { readonly tier: BrokerTier; readonly producers: Pr
     run.tier.network.isCut({ from: one, to: other, traffic }) ||
     run.tier.network.isCut({ from: other, to: one, traffic });
 
-  function hasWay({ master, replicas }: BrokerGroup, site: SiteName): boolean {
+  function hasWay({ key, master, replicas }: BrokerGroup, site: SiteName): boolean {
     const { world } = run.tier;
     const leader = world.leader();
     const masterSite = replicas.find(({ id }) => id === master)?.site;
     if (leader === null || masterSite === undefined) return false;
+    // One of the promise's exceptions: no node can read that the master turns clients away.
+    const server =
+      master === null ? undefined : run.tier.groups.find((one) => one.key === key)?.byReplica.get(master);
+    if (server?.refusesNewClients && world.nodes.every(({ name }) => isCut(name, masterSite, 'steering')))
+      return false;
     // If the leader is cut from the master too, the fault is on the master's side.
     const isMasterCutOff = !world.network.joins(leader.name, masterSite);
     return world.network.joins(site, leader.name) && (isMasterCutOff || !isCut(site, masterSite, 'clients'));

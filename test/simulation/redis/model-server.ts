@@ -70,6 +70,8 @@ export class ModelServer {
   lastStart: { readonly atMs: number; readonly writes: readonly Write[] } = { atMs: 0, writes: [] };
   /** A stranger has its address. */
   isLent = false;
+  /** Set while a fault keeps new connections out. Only the oracles read it. */
+  refusesNewClients = false;
   /** New connections get no answer: its host is gone, or its listen backlog is full. */
   dropsConnects = false;
   /** Why it answers with errors. */
