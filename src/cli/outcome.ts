@@ -94,8 +94,8 @@ const OUTCOME_UNKNOWN = new Set(['notLeader', 'timedOut', 'adoptionStopped']);
 type Wording = {
   /** The place of the refused field in the user's file. It is printed instead of the field's name. */
   readonly place?: string | undefined;
-  /** Replaces the usual next step. */
-  readonly next?: string | undefined;
+  /** Replaces the usual next step. Null leaves it out of a refusal whose message names one. */
+  readonly next?: string | null | undefined;
 };
 
 export function failureOutcome(failure: AdminFailure, wording: Wording = {}): Outcome {
@@ -106,17 +106,17 @@ export function failureOutcome(failure: AdminFailure, wording: Wording = {}): Ou
       const lines = [`pollux: ${code}: ${message}`];
       if (field !== undefined) lines.push(place === undefined ? `  field: ${field}` : `  at: ${place}`);
       if (expected !== undefined) lines.push(`  expected: ${expected}`);
-      if (next !== undefined) lines.push(`  next: ${next}`);
+      if (next != null) lines.push(`  next: ${next}`);
       const exit = OUTCOME_UNKNOWN.has(code) || !isRefusalCode(code) ? EXIT.outcomeUnknown : EXIT.refused;
       return { exit, json: { error: failure.refusal }, text: lineList(lines) };
     }
     case 'unreachable': {
-      const { next = 'check --node or POLLUX_NODES, and that a node runs there' } = wording;
+      const next = wording.next ?? 'check --node or POLLUX_NODES, and that a node runs there';
       const details = failure.details.map((line) => `  ${oneLine(line)}`).join('\n');
       return failed('unreachable', `no node answered; nothing was changed\n${details}\n  next: ${next}`);
     }
     case 'outcomeUnknown': {
-      const { next = 'check whether the change was made before trying again' } = wording;
+      const next = wording.next ?? 'check whether the change was made before trying again';
       return failed(
         'outcomeUnknown',
         `the request was sent and no answer came (${oneLine(failure.detail)}): it may or may not have been done\n  next: ${next}`,

@@ -22,7 +22,9 @@ test('an operator takes back the stop for a recovery that was given up, and then
       `the alert ${name}`,
       async () => (await statusAt()).alerts.find((alert) => alert.name === name)?.message ?? null,
     );
-  const master = ground.groups[0]?.servers[0]?.redis.client() ?? assert.fail();
+  const [first, second, scrapped] = ground.groups[0]?.servers ?? [];
+  assert.ok(first && second && scrapped);
+  const master = first.redis.client();
   await master
     .pipeline()
     .set('before', '1')
@@ -35,14 +37,19 @@ test('an operator takes back the stop for a recovery that was given up, and then
     await operate(ground, 'member recover --unsafe --config', survivor.configFile),
     /No node probes/,
   );
+  first.redis.signal('SIGSTOP');
   await survivor.start();
+  await eventually('the new tier has a master', () =>
+    operate(ground, 'group failover orders --unsafe --to orders-2'),
+  );
+  first.redis.signal('SIGCONT');
   await eventually('the new tier has the group', async () => isWhole(await ground.group('orders')));
   await eventually('the new tier has paged', () =>
     pager.heard().some((call) => call.includes('oneSiteOnly')),
   );
   await Promise.all([inIdcA.start(), witness.start()]);
   const resume = /pollux (tier resume \S+)$/.exec(await alertOf('tierReplaced'))?.[1] ?? assert.fail();
-  await assert.rejects(atOldTier(`${resume} --unsafe`), /stays stopped/);
+  await assert.rejects(atOldTier(`${resume} --unsafe`), /stays stopped(?!.*--plan)/s);
 
   await survivor.kill();
   await assert.rejects(atOldTier('tier resume another-tier --unsafe'), /not for another-tier/);
@@ -53,8 +60,6 @@ test('an operator takes back the stop for a recovery that was given up, and then
   await eventually('the tier is resumed', () => atOldTier(`${resume} --unsafe`));
   await assert.rejects(atOldTier(`${resume} --unsafe`), /has not stopped/);
 
-  const [first, second, scrapped] = ground.groups[0]?.servers ?? [];
-  assert.ok(first && second && scrapped);
   await eventually('the old tier has noted the marks', async () =>
     (await statusAt()).alerts.some(({ message }) =>
       message.includes('has taken orders-1, orders-2, orders-3'),
@@ -63,7 +68,8 @@ test('an operator takes back the stop for a recovery that was given up, and then
   await scrapped.redis.kill();
   for (const { id } of [first, second])
     await eventually(`${id} is taken`, () => atOldTier(`server take orders ${id} --unsafe`));
-  await atOldTier(`server remove orders ${scrapped.id}`);
+  await atOldTier(`server remove orders ${scrapped.id} --no-wait`);
+  await atOldTier(`group failover orders --unsafe --to ${first.id}`);
   await eventually('the old tier has the group', async () => isWhole(await ground.group('orders')));
   for (const { redis } of [first, second]) {
     const client = redis.client();

@@ -26,7 +26,8 @@ const ASK_PROGRESS_MS = 700;
 
 type StartedMove = { readonly recordId: string; readonly epoch: number };
 
-type Following = { readonly wait: boolean; readonly maxWait: number };
+/** `to` is the server that the operator has named. */
+type Following = { readonly wait: boolean; readonly maxWait: number; readonly to?: string | undefined };
 
 /**
  * Follows the move to its end by its history record, and prints each step once it is committed. Without `wait` it only
@@ -35,9 +36,9 @@ type Following = { readonly wait: boolean; readonly maxWait: number };
 async function followMove(
   invocation: Invocation,
   started: StartedMove,
-  { wait, maxWait: maxWaitMs }: Following,
+  following: Following,
 ): Promise<Outcome> {
-  if (wait) return followToTheEnd(invocation, started, maxWaitMs);
+  if (following.wait) return followToTheEnd(invocation, started, following);
   const { recordId, epoch } = started;
   const text = `move ${recordId} to epoch ${epoch} is under way; '${commandLine('history show', [recordId])}' follows it`;
   return done(started, text);
@@ -46,7 +47,7 @@ async function followMove(
 async function followToTheEnd(
   invocation: Invocation,
   started: StartedMove,
-  timeoutMs: number,
+  { maxWait: timeoutMs, to }: Following,
 ): Promise<Outcome> {
   const { paint, progress } = invocation;
   const { recordId } = started;
@@ -70,7 +71,9 @@ async function followToTheEnd(
     };
   }
   const shown = recordText(paint, record);
-  if (record.outcome === 'completed') return done({ started, record }, shown);
+  // An operator names the old master if it has to be promoted again, as after another tier has fenced it.
+  const isAsWished = record.outcome === 'reinstated' && record.from === to;
+  if (record.outcome === 'completed' || isAsWished) return done({ started, record }, shown);
   const message =
     record.outcome === 'reinstated'
       ? `the old master was reinstated; ${record.from ?? 'it'} stays the master`
@@ -159,7 +162,7 @@ export const failover: Complete = (command, register) =>
       }
       const body = { ...wish, ...(reason === undefined ? {} : { reason }) };
       const answer = await ask(`failing over ${group}`, 'failover', { ...request, body });
-      return followMove(invocation, answer, following);
+      return followMove(invocation, answer, { ...following, to });
     },
   );
 

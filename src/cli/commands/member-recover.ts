@@ -90,7 +90,8 @@ export const memberRecover: Subcommand = (register) =>
         'reading the log, and looking for the other nodes',
         recover(order),
       );
-      if (!recovery.ok) return failureOutcome({ kind: 'refused', node: config, refusal: recovery.refusal });
+      if (!recovery.ok)
+        return failureOutcome({ kind: 'refused', node: config, refusal: recovery.refusal }, { next: null });
       const { snapshot, formerState: _, ...shown } = recovery.value;
       const json = { ...shown, term: snapshot.term, applied: order.isApplied };
       return done(json, recoveryText(paint, recovery.value, order.isApplied));

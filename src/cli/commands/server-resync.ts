@@ -56,7 +56,7 @@ export const serverResync: Complete = (command, register) =>
         answer = await release({ unsafe: 'true' });
       if (!answer.ok) {
         const force = commandFor({ cluster, name: group }, 'server resync', replica, { unsafe: true });
-        const next = `copy what you need from the server, which answers reads; then run: ${force}`;
+        const next = `wait until the server answers, and copy what you need from it; then run: ${force}`;
         return failureOutcome(answer.failure, isRefusedWith(answer.failure, 'unprovable') ? { next } : {});
       }
       const { finding } = answer.value;

@@ -18,8 +18,8 @@ function consequenceOf({ managed, taken, needsUnsafe, keys }: ReplicaPlan): stri
   if (managed) return 'There is nothing to do.';
   if (taken) return "The server is taken. 'pollux group show' tells when it is in the sync set.";
   const plan =
-    "Nothing was changed. Taking it fences it, writes its file, and gives it the data of the group's master.";
-  if (needsUnsafe) return `${plan}\nAll its keys would be lost, so that needs --unsafe.`;
+    "Nothing was changed. Taking it fences it, writes its file, and gives it the data of the group's master, unless it is or becomes that master.";
+  if (needsUnsafe) return `${plan}\nAll its keys would then be lost, so that needs --unsafe.`;
   return keys === 0 ? plan : `${plan}\nWrites that only this server has would be lost.`;
 }
 

@@ -1,7 +1,8 @@
 /** `pollux tier resume`: takes back the stop of a tier whose successor no longer runs. */
 import type { AnswerOf } from '../../contract/endpoints.ts';
 import { firstNames } from '../../core/primitives/lists.ts';
-import { done } from '../outcome.ts';
+import { isRefusedWith } from '../ask.ts';
+import { done, failureOutcome } from '../outcome.ts';
 import type { Complete } from '../register.ts';
 import { lineList, type Paint, section } from '../terminal.ts';
 
@@ -51,9 +52,14 @@ export const tierResume: Complete = (command, register) => {
         '--unsafe',
         'resume the tier, and accept the loss of the changes that were made in the successor; without this option, the command only shows the plan',
       ),
-    async ({ ask, paint }, { positionals: [successor], options: { unsafe = false } }) => {
-      const answer = await ask('looking for the successor', 'tierResume', { body: { successor, unsafe } });
-      return done(answer, resumeText(paint, successor, answer));
+    async ({ client, paint, progress }, { positionals: [successor], options: { unsafe = false } }) => {
+      const asked = client.call('tierResume', { body: { successor, unsafe } });
+      const answer = await progress.during('looking for the successor', asked);
+      if (answer.ok) return done(answer.value, resumeText(paint, successor, answer.value));
+      return failureOutcome(
+        answer.failure,
+        isRefusedWith(answer.failure, 'preflightFailed') ? { next: null } : {},
+      );
     },
   );
 };

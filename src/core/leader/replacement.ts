@@ -65,7 +65,7 @@ export class Replacement {
     if (nowMs - this.#metMs < GONE_AFTER_MS)
       return refused(
         'preflightFailed',
-        `This tier stays stopped, because ${self} has just met its successor. Stop all nodes of that tier, wait ${GONE_AFTER_MS / 1_000} s, and try again.`,
+        `This tier stays stopped, because ${self} has just met its successor. Stop all nodes of that tier, and try again in a moment.`,
       );
     // A stop that this node has not committed yet must not follow the operator's command into the log.
     this.#proposeDueMs = nowMs + PROPOSE_AGAIN_MS;

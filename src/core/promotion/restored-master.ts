@@ -86,7 +86,7 @@ export function findRestoredMaster(
     .map(({ id }) => id)
     .filter((id) => !servers.some(({ replica, report }) => replica === id && !report.loading));
   if (missing.length > 0)
-    return unprovable(`${missing.join(', ')} cannot be read, and may have been promoted since the backup`);
+    return unprovable(`${missing.join(', ')} cannot be read, and may have been promoted by the former tier`);
   const linked = servers.find((server) => isLinkedToUnknownServer(group, server, servers));
   if (linked !== undefined)
     return unprovable(`${linked.replica} replicates with a server that the backup does not know`);

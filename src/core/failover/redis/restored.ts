@@ -44,7 +44,7 @@ export function seekRestoredMaster(context: Context, group: BrokerGroup, run: Gr
       ? 'Name'
       : `The group waits for ${unread.join(', ')}: see 'pollux status'. Only if waiting cannot help, name`;
   const message =
-    `The group was restored, and its master is not known: ${found.detail}. Seen: ${seen}. ` +
+    `The tier was restored or recovered, and this group's master is not known: ${found.detail}. Seen: ${seen}. ` +
     `${first} the server whose data the group keeps: ${force}`;
   context.alerts.raise('unprovable', aboutGroup(group.key), message, now);
 }

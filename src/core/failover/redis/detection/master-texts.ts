@@ -38,7 +38,8 @@ export function heldAdvice(context: Context, group: BrokerGroup, now: Instant): 
   const report = context.freshReport(group, id, now);
   if (report !== null && report.incarnation !== group.reigns.at(-1)?.incarnation)
     return `The master was restarted. Check with 'pollux status' that all nodes are up, or ${move}`;
-  if (report?.role === 'slave') return `Stop what controls it, such as a Sentinel or a script. Then ${move}`;
+  if (report?.role === 'slave')
+    return `Stop what controls it, such as a Sentinel, a script or another tier. Then ${move}`;
   if (answersWithError(context, group, id)) return `It runs: see its log. If the error persists, ${move}`;
   const outcome = context.evidenceStore.of({ group: group.key, replica: id })?.newest.outcome;
   if (wasNotAsked(outcome))
