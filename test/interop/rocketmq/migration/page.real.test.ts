@@ -95,11 +95,23 @@ async function prepare(t: TestContext): Promise<Scene> {
   return { sites, folder, reader, pager, cluster, agents, applications: new Applications() };
 }
 
+const RELAY = `
+  const [port, target] = process.argv.slice(1);
+  net.createServer((socket) => stream.pipeline(socket, net.connect(port, target), socket, () => {})).listen(port);`;
+
+/** This process has no route to the page's addresses, so the nodes call its webhook through a host that reaches both. */
+async function relayedWebhook({ sites, pager }: Scene): Promise<string> {
+  const host = await sites.host('witness', 'relay');
+  const url = new URL(pager.url);
+  host.spawn([process.execPath, '-e', RELAY, url.port, url.hostname], { stdio: 'inherit' });
+  url.hostname = host.address;
+  return url.href;
+}
+
 /** Starts the installed command in place of systemd, which `three-hosts.test.ts` covers. */
-async function startNodes(
-  { sites, folder, reader, pager }: Scene,
-  pageSettings: string,
-): Promise<readonly ChildProcess[]> {
+async function startNodes(scene: Scene, pageSettings: string): Promise<readonly ChildProcess[]> {
+  const { sites, folder, reader, pager } = scene;
+  const env = { ...process.env, OPERATORS_WEBHOOK: await relayedWebhook(scene) };
   const nodes: ChildProcess[] = [];
   for (const [name, address] of Object.entries(NODES)) {
     const file = join(folder, 'pollux-tier', name, 'site.yaml');
@@ -116,7 +128,7 @@ async function startNodes(
     const host = await hostAt(sites, address);
     nodes.push(
       host.spawn([join(folder, 'bin/pollux'), 'serve', '--config', file], {
-        env: { ...process.env, ...pager.tier.environment },
+        env,
         stdio: ['ignore', log, log],
       }),
     );
@@ -189,7 +201,7 @@ async function goBack(scene: Scene, nodes: readonly ChildProcess[]): Promise<voi
   await reader.followThrough('await_same_routes');
   await applications.deploy('back', agents.stock);
   await reader.followThrough('deleteUser');
-  await reader.run('pollux application webhook-test');
+  progress(`the webhook got: ${pager.heard().join(', ')}`);
   await pager.judge();
   for (const node of nodes) node.kill();
   await eventually('the nodes end', () => nodes.every(({ exitCode }) => exitCode !== null));
@@ -211,6 +223,7 @@ test('the migration page leads to a set of three and back, and no send fails', N
   const firstStored = applications.sent().find(({ set }) => set === MOVED_SET)?.id;
 
   const nodes = await moveRoutes(scene);
+  await reader.run('pollux application webhook-test');
   await moveFailover(scene);
   await t.test('a planned move does not bring the stock name server back', () => assertFileKeepsMove(scene));
   await t.test('all three brokers have the plug-in and the advised settings', () =>
