@@ -14,6 +14,7 @@ export function withManualPager(pages: readonly string[], planner: GroundPlanner
   };
   return {
     ground,
+    environment: () => must(pager, 'the ground has started the pager').tier.environment,
     async judge(on: RocketmqGround): Promise<void> {
       await pollux(on, 'application', 'webhook-test');
       await must(pager, 'the ground has started the pager').judge();

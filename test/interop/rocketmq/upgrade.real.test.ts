@@ -83,7 +83,7 @@ async function underTraffic(
 async function checkConfiguration(host: Host, configFile: string): Promise<void> {
   const line = [process.execPath, polluxEntry, 'serve', '--config', configFile, '--check'];
   const [program = '', ...parameters] = host.command(line);
-  await promisify(execFile)(program, parameters);
+  await promisify(execFile)(program, parameters, { env: { ...process.env, ...pager.environment() } });
 }
 
 async function upgradeNodes(ground: RocketmqGround): Promise<void> {

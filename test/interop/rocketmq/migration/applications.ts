@@ -30,6 +30,11 @@ const idOf = ({ of, n }: Pick<Got, 'of' | 'n'>): string => `${of} ${n}`;
 
 export async function createTopicAndAccount(admin: Agent): Promise<void> {
   const { name, secret } = ACCOUNT;
+  // A broker registers a moment after its start, and mqadmin changes only the masters that have.
+  await eventually('both masters have registered', async () => {
+    const printed = await admin.mqadmin('clusterList', '-n', STOCK);
+    return /broker-a +0 /.test(printed) && /broker-b +0 /.test(printed);
+  });
   for (const [command = '', ...words] of [
     ['updateTopic', '-t', TOPIC, '-r', '4', '-w', '4'],
     ['createUser', '-u', name, '-p', secret, '-t', 'Normal'],
