@@ -96,7 +96,7 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
     find: "const isOtherMaster = report.role === 'master'",
     replace: 'const isOtherMaster = report.loading',
     profile: 'recoveries',
-    seeds: 60,
+    seeds: 300,
   },
   {
     name: 'handshake-proves-nothing',
