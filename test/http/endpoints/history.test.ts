@@ -63,7 +63,6 @@ describe('tails', () => {
       tails: [],
       shown: null,
       findings: [],
-      stale: false,
     });
     const [record] = node.store.history;
     assert.ok(record);

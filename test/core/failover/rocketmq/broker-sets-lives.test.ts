@@ -107,9 +107,12 @@ test('nothing is lost with older and emptied disks, or with damaged logs', (t) =
 });
 
 test('releases before 5.4 lose nothing either, also where only the nodes drop silent slaves', (t) => {
-  const begin = (seed: number) => worldOf({ ...BEFORE_5_4, noticesSilence: seed % 5 === 0 }, seed);
-  const moreFaults = Array.from({ length: 6 }, () => silenceSlave);
-  const { lives, dropsByNodes } = runLives(t, { count: cases(600, 18), begin, moreFaults });
+  const begin = (seed: number): BrokerTier => {
+    const world = worldOf({ ...BEFORE_5_4, noticesSilence: seed % 5 === 0 }, seed);
+    silenceSlave(world, seed);
+    return world;
+  };
+  const { lives, dropsByNodes } = runLives(t, { count: cases(600, 18), begin });
   assert.ok(dropsByNodes >= lives / 2, `${dropsByNodes} drops in ${lives} lives`);
 });
 

@@ -11,7 +11,6 @@ import { type BrokerTier, IDC_A, IDC_B, NODES } from './broker-tier.ts';
 const FAULTS_MS = 40_000;
 /** Many cuts outlast the short timeout, and none outlasts the long one. */
 const KERNEL_TIMEOUTS_MS = [3_000, 6_000, 900_000];
-const REJOINED_MS = 2_000;
 const SLAVE_DROPPED_MS = 6_000;
 
 type Picker = <Value>(from: readonly Value[]) => Value;
@@ -63,14 +62,12 @@ function freeze(world: BrokerTier, id: number): void {
   if (world.broker(id).state === 'up') world.broker(id).state = 'silent';
 }
 
-/** A slave of a sound set hangs while producers write, and no other fault comes before the nodes can have dropped it. */
-export const silenceSlave: Fault = (world, pick) => {
-  repair(world);
-  world.run(REJOINED_MS);
-  world.isIdle = false;
-  freeze(world, pick(world.brokers.filter(({ id }) => id !== world.set.master)).id);
+/** A slave hangs until the nodes can have dropped it. Among random faults, another one usually comes first. */
+export function silenceSlave(world: BrokerTier, seed: number): void {
+  const slaves = world.brokers.filter(({ id }) => id !== world.set.master);
+  freeze(world, slaves[seed % slaves.length]?.id ?? assert.fail());
   world.run(SLAVE_DROPPED_MS);
-};
+}
 
 const FAULTS: readonly Fault[] = [
   (world, pick) => world.kill(pick(world.brokers).id),
