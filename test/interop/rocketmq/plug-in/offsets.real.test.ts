@@ -67,10 +67,12 @@ async function failOver(ground: RocketmqGround, { master, slave }: Roles): Promi
   await master.start();
 }
 
-const rewind = (ground: RocketmqGround): Promise<string> =>
+const reset = (ground: RocketmqGround, timestamp: string): Promise<string> =>
   ground.agents[CLIENT_IDC].mqadmin(
-    ...['resetOffsetByTime', '-n', ground.nameServers, '-g', GROUP, '-t', SET, '-s', '1'],
+    ...['resetOffsetByTime', '-n', ground.nameServers, '-g', GROUP, '-t', SET, '-s', timestamp],
   );
+
+const rewind = (ground: RocketmqGround): Promise<string> => reset(ground, '1');
 
 async function newGroupResumes(ground: RocketmqGround, findings: Findings): Promise<void> {
   const roles = await rolesOf(ground);
@@ -97,9 +99,28 @@ async function rewindSurvives(ground: RocketmqGround, findings: Findings): Promi
   findings.expect(got === 2 * MESSAGES, `after the rewind the group got ${got} messages`);
 }
 
+async function moveMaster(ground: RocketmqGround, to: Broker): Promise<void> {
+  const id = must((await ground.state(SET)).ids.get(to.address), 'each broker has an id');
+  await pollux(ground, 'broker-set', 'elect', SET, '--to', String(id));
+  await eventually(`${to.name} is the master`, async () => (await rolesOf(ground)).master === to);
+}
+
+/** A master keeps a reset in memory until a consumer pulls. Here none does before the next master has moved the group on. */
+async function rewindIsNotRepeated(ground: RocketmqGround, findings: Findings): Promise<void> {
+  const { master, slave } = await rolesOf(ground);
+  await rewind(ground);
+  await moveMaster(ground, slave);
+  await reset(ground, 'now');
+  await ground.agents[CLIENT_IDC].send('later', SET, { count: MESSAGES });
+  await hasCommitted(master, 2 * MESSAGES);
+  await moveMaster(ground, master);
+  const got = await consume(ground, 'fourth', 3 * MESSAGES);
+  findings.expect(got === MESSAGES, `back at the first master the group got ${got} messages`);
+}
+
 async function unconfirmedRewindFails(ground: RocketmqGround, findings: Findings): Promise<void> {
   const { master, slave } = await rolesOf(ground);
-  await hasCommitted(slave, 2 * MESSAGES);
+  await hasCommitted(slave, 3 * MESSAGES);
   // Messages have another port, so the slave stays a member.
   await ground.sites.cut(slave.name, master.name, { port: BROKER_PORT });
   // The nodes still reach the slave, so their own rewind is complete.
@@ -118,6 +139,7 @@ testRows([
     run: async (ground, findings) => {
       await newGroupResumes(ground, findings);
       await rewindSurvives(ground, findings);
+      await rewindIsNotRepeated(ground, findings);
       await unconfirmedRewindFails(ground, findings);
     },
   },

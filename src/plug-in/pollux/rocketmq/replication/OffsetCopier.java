@@ -138,6 +138,8 @@ final class OffsetCopier extends SlaveLoop {
     if (Processors.fieldOf(answer, BEGINS_WHOLE_TABLE) != null) {
       progressOfMaster = new HashMap<>();
       ServiceProgress.adopt(answer, broker);
+      // A reset from this broker's time as master would override the copied offsets once it is the master again.
+      PrivateFields.pendingResetsOf(broker.getConsumerOffsetManager()).clear();
     }
     Map<String, ? extends Map<Integer, Long>> copied = offsetsIn(answer);
     boolean hasNewOffset = apply(copied);

@@ -2,10 +2,12 @@ package pollux.rocketmq.replication;
 
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;
+import java.util.Map;
 import org.apache.rocketmq.broker.BrokerController;
 import org.apache.rocketmq.broker.controller.ReplicasManager;
 import org.apache.rocketmq.broker.longpolling.NotifyMessageArrivingListener;
 import org.apache.rocketmq.broker.longpolling.PullRequestHoldService;
+import org.apache.rocketmq.broker.offset.ConsumerOffsetManager;
 import org.apache.rocketmq.broker.processor.PopMessageProcessor;
 import org.apache.rocketmq.broker.processor.PopReviveService;
 import org.apache.rocketmq.store.DefaultMessageStore;
@@ -44,6 +46,7 @@ final class PrivateFields {
     try {
       field(AutoSwitchHAService.class, "haClient");
       field(PopReviveService.class, "reviveOffset");
+      field(ConsumerOffsetManager.class, "resetOffsetTable");
       initOffsetMethod();
     } catch (ReflectiveOperationException missing) {
       throw Requirements.unfitRelease(missing.toString());
@@ -56,6 +59,11 @@ final class PrivateFields {
 
   static void setReviveOffset(PopReviveService service, long offset) {
     write(PopReviveService.class, "reviveOffset", service, offset);
+  }
+
+  /** The resets of offsets that the broker applies at a consumer's next pull. */
+  static Map<?, ?> pendingResetsOf(ConsumerOffsetManager offsets) {
+    return (Map<?, ?>) read(ConsumerOffsetManager.class, "resetOffsetTable", offsets);
   }
 
   /** Commits the offset at which a POP consumer's group begins in a queue, by the rule of this release. */
