@@ -189,7 +189,7 @@ function judgeAnswer(input: ObserverInput, master: ReplicaEvidence): Suspicion |
 }
 
 /** When the established connection died, if a new one was then refused and nothing has answered since; else null. */
-export function closedAtMs(master: ReplicaEvidence): number | null {
+function closedAtMs(master: ReplicaEvidence): number | null {
   const diedMs = master.disconnectedAtMs;
   if (master.link !== 'down' || diedMs === null || (master.heardAtMs ?? -Infinity) > diedMs) return null;
   return master.refusedAtMs === null || master.refusedAtMs < diedMs ? null : diedMs;
