@@ -13,7 +13,12 @@ import {
   UNCONFIRMED_RETRIES,
 } from './losses/redeliveries.ts';
 import { QUICK_REDELIVERY, rowsOn, setPlan } from './losses/stage.ts';
-import { PROMOTED_IN_PADDING, RECREATED_TOPIC, TRUNCATED_TAIL } from './losses/stale-files.ts';
+import {
+  PROMOTED_IN_PADDING,
+  RECREATED_TOPIC,
+  TRUNCATED_TAIL,
+  UNCOPIED_TOPICS,
+} from './losses/stale-files.ts';
 
 const HOUR_MS = 3_600_000;
 const RELEASE_WITH_EPOCH_FAULTS = '5.3.1';
@@ -42,6 +47,7 @@ const ALWAYS_RUN = [
   BLOCKED_SUCCESSOR,
   UNCONFIRMED_RETRIES,
   RECREATED_TOPIC,
+  UNCOPIED_TOPICS,
   TRUNCATED_TAIL,
   PROMOTED_IN_PADDING,
   LOST_EPOCHS,
@@ -50,7 +56,7 @@ const ALWAYS_RUN = [
 
 testRows(
   [
-    ...rowsOn(redeliveringPair, [BLOCKED_SUCCESSOR, UNCONFIRMED_RETRIES, RECREATED_TOPIC]),
+    ...rowsOn(redeliveringPair, [BLOCKED_SUCCESSOR, UNCONFIRMED_RETRIES, RECREATED_TOPIC, UNCOPIED_TOPICS]),
     ...rowsOn(quietPair, [TRUNCATED_TAIL, LOST_EPOCHS, ...FAULTY_SLAVE, RETURNING_SLAVE, DAMAGED_MASTER]),
     ...rowsOn(quietThree, ON_THREE_BROKERS),
     ...rowsOn(oldestPair, [PROMOTED_IN_PADDING]),

@@ -35,6 +35,7 @@ final class ConsentHAService extends AutoSwitchHAService {
   private final BrokerStore brokerStore;
   private final OwnFault fault;
   private final ClientSends clientSends;
+  private final UncopiedTopics uncopiedTopics;
   private CompleteEpochFile epochFile;
   /** Null while this broker is not the master. */
   private volatile MasterEpoch epoch;
@@ -52,6 +53,7 @@ final class ConsentHAService extends AutoSwitchHAService {
     this.brokerStore = brokerStore;
     this.fault = fault;
     this.clientSends = clientSends;
+    uncopiedTopics = new UncopiedTopics(broker.getTopicConfigManager(), brokerStore.queues);
   }
 
   Following following() {
@@ -105,6 +107,7 @@ final class ConsentHAService extends AutoSwitchHAService {
       isBeingPromoted = false;
     }
     brokerStore.lastDispatch.awaitQueued(QUEUED_WITHIN_MS);
+    uncopiedTopics.restore();
     ServiceProgress.prepareForMaster(broker, brokerStore);
     // The slaves now compare their copies with this one.
     fault.clear();
@@ -159,7 +162,7 @@ final class ConsentHAService extends AutoSwitchHAService {
   private void follow(String address, int masterEpoch) {
     masterAddress.follow(client, masterEpoch);
     stopFollowing();
-    Following next = new Following(new MasterClient(broker, address, getLocalBrokerId()), broker, brokerStore, client, fault);
+    Following next = new Following(new MasterClient(broker, address, getLocalBrokerId()), broker, brokerStore, client, fault, uncopiedTopics);
     following = next;
     next.start();
   }

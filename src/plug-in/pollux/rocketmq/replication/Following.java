@@ -9,9 +9,9 @@ final class Following {
   private final MetadataCopier metadata;
   private final SlaveComparison comparison;
 
-  Following(MasterClient master, BrokerController broker, BrokerStore store, GuardedHAClient client, OwnFault fault) {
-    offsets = new OffsetCopier(broker, master);
-    metadata = new MetadataCopier(broker, master, offsets);
+  Following(MasterClient master, BrokerController broker, BrokerStore store, GuardedHAClient client, OwnFault fault, UncopiedTopics uncopiedTopics) {
+    offsets = new OffsetCopier(broker, master, store.log::end);
+    metadata = new MetadataCopier(broker, master, offsets, uncopiedTopics);
     comparison = new SlaveComparison(master, store, client, fault, () -> offsets.hasCopiedAll() && metadata.hasCopied());
   }
 

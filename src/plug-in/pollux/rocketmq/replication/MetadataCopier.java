@@ -12,6 +12,7 @@ import org.apache.rocketmq.remoting.protocol.RemotingSerializable;
 import org.apache.rocketmq.remoting.protocol.body.MessageRequestModeSerializeWrapper;
 import org.apache.rocketmq.remoting.protocol.body.SubscriptionGroupWrapper;
 import org.apache.rocketmq.remoting.protocol.body.TopicConfigSerializeWrapper;
+import pollux.rocketmq.replication.OffsetCopier.MetadataOffer;
 
 /**
  * Copies a master's topics, consumer groups and request modes whenever the feed of offsets shows that they have changed.
@@ -30,13 +31,15 @@ final class MetadataCopier extends SlaveLoop {
   private final BrokerController broker;
   private final MasterClient master;
   private final OffsetCopier offsets;
+  private final UncopiedTopics uncopiedTopics;
   private volatile String copiedVersion;
 
-  MetadataCopier(BrokerController broker, MasterClient master, OffsetCopier offsets) {
+  MetadataCopier(BrokerController broker, MasterClient master, OffsetCopier offsets, UncopiedTopics uncopiedTopics) {
     super("pollux-metadata-copier", "copy topics and consumer groups from " + master.address, FAILURE_PAUSE_MS);
     this.broker = broker;
     this.master = master;
     this.offsets = offsets;
+    this.uncopiedTopics = uncopiedTopics;
   }
 
   static MessageRequestModeManager modesOf(BrokerController broker) {
@@ -45,17 +48,31 @@ final class MetadataCopier extends SlaveLoop {
 
   /** Also true if the master has not offered any metadata. */
   boolean hasCopied() {
-    return copiedVersion != null || offsets.metadataVersion() == null;
+    MetadataOffer offer = offsets.metadataOffer();
+    return copiedVersion != null || offer == null || offer.version == null;
   }
 
   @Override
   void step() throws Exception {
-    String version = offsets.metadataVersion();
-    if (version == null || version.equals(copiedVersion)) {
-      pause(POLL_MS);
-      return;
-    }
     long beganMs = MasterEpoch.monotonicMs();
+    MetadataOffer offer = offsets.metadataOffer();
+    if (offer != null) {
+      if (offer.version != null) copyIfChanged(offer.version);
+      noteCopied(offer);
+    }
+    pause(POLL_MS + PAUSE_FACTOR * (MasterEpoch.monotonicMs() - beganMs));
+  }
+
+  private synchronized void noteCopied(MetadataOffer offer) {
+    if (isStopped()) return;
+    if (offer.version == null) uncopiedTopics.noteUnknown();
+    else uncopiedTopics.noteCopy(offer.logEnd);
+  }
+
+  private void copyIfChanged(String versionOfMaster) throws Exception {
+    // RocketMQ's own copy changes this slave's version, and may have replaced the topics with older ones that were on their way.
+    String version = versionOfMaster + " " + broker.getTopicConfigManager().getDataVersion();
+    if (version.equals(copiedVersion)) return;
     RemotingCommand request = master.newRequest();
     request.addExtField(WANTS_METADATA, "true");
     byte[] compressed = master.send(request, REQUEST_TIMEOUT_MS).getBody();
@@ -66,7 +83,6 @@ final class MetadataCopier extends SlaveLoop {
     }
     copiedVersion = version;
     report(Installation.LOG::info, "copies topics and consumer groups from " + master.address + ".");
-    pause(POLL_MS + PAUSE_FACTOR * (MasterEpoch.monotonicMs() - beganMs));
   }
 
   private static <T> T read(DataInputStream body, Class<T> type) throws IOException {

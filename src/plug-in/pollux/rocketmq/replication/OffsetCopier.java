@@ -4,6 +4,7 @@ import java.util.Collections;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.OptionalLong;
+import java.util.function.LongSupplier;
 import org.apache.rocketmq.broker.BrokerController;
 import org.apache.rocketmq.broker.offset.ConsumerOffsetManager;
 import org.apache.rocketmq.common.MixAll;
@@ -33,8 +34,22 @@ final class OffsetCopier extends SlaveLoop {
   private static final long STOCK_MASTER_PAUSE_MS = 12_000;
   private static final long SWEEP_PERIOD_MS = 60_000;
 
+  /** What an answer of the master says about its topics and groups. */
+  static final class MetadataOffer {
+    /** Changes with the master's topics and groups. Null if the master has no {@link MetadataFeed}. */
+    final String version;
+    /** Where this slave's log ended before it asked. So that version has the topics of all earlier messages. */
+    final long logEnd;
+
+    MetadataOffer(String version, long logEnd) {
+      this.version = version;
+      this.logEnd = logEnd;
+    }
+  }
+
   private final BrokerController broker;
   private final MasterClient master;
+  private final LongSupplier logEnd;
   private String cursor = NO_CURSOR;
   /** Null between two sweeps. */
   private String sweepCursor;
@@ -44,22 +59,23 @@ final class OffsetCopier extends SlaveLoop {
   private volatile boolean hasCopiedAll;
   private volatile boolean mustBeginAgain;
   private volatile boolean hasStockMaster;
-  private volatile String metadataVersion;
+  private volatile MetadataOffer metadataOffer;
   private volatile long copiedAtMs = MasterEpoch.monotonicMs();
 
-  OffsetCopier(BrokerController broker, MasterClient master) {
+  OffsetCopier(BrokerController broker, MasterClient master, LongSupplier logEnd) {
     super("pollux-offset-copier", "copy consumer offsets from " + master.address, FAILURE_PAUSE_MS);
     this.broker = broker;
     this.master = master;
+    this.logEnd = logEnd;
   }
 
   boolean hasCopiedAll() {
     return !mustBeginAgain && hasCopiedAll;
   }
 
-  /** Changes with the master's topics and groups. Null until a master with a {@link MetadataFeed} has answered. */
-  String metadataVersion() {
-    return metadataVersion;
+  /** Null until the master has answered. */
+  MetadataOffer metadataOffer() {
+    return metadataOffer;
   }
 
   /** The time since the slave last had all offsets. Empty if the master has no feed. */
@@ -84,7 +100,9 @@ final class OffsetCopier extends SlaveLoop {
   @Override
   void step() throws Exception {
     beginAgainIfNeeded();
+    long logEndBefore = logEnd.getAsLong();
     RemotingCommand answer = master.send(requestFor(cursor), REQUEST_TIMEOUT_MS);
+    metadataOffer = new MetadataOffer(Processors.fieldOf(answer, METADATA_VERSION), logEndBefore);
     hasStockMaster = Processors.fieldOf(answer, CURSOR) == null;
     if (hasStockMaster) {
       report(Installation.LOG::info, "leaves the consumer offsets to RocketMQ's own copy, because " + master.address + " runs without the plug-in.");
@@ -92,7 +110,6 @@ final class OffsetCopier extends SlaveLoop {
       copiedAtMs = MasterEpoch.monotonicMs();
       return;
     }
-    metadataVersion = Processors.fieldOf(answer, METADATA_VERSION);
     applyChanges(answer);
     cursor = Processors.fieldOf(answer, CURSOR);
     if (!isLastPage(answer)) return;

@@ -17,12 +17,13 @@ const READ_AND_WRITE = 6;
 /** All bodies have this length by default, so that the messages of one topic take the same room in the log. */
 const BODY_BYTES = 32;
 
-/** The messages `NAME 0` to `NAME COUNT-1`, in the only queue of a topic. */
+/** The messages `NAME 0` to `NAME COUNT-1`, in one queue of a topic. That is the first queue by default. */
 export type Batch = {
   readonly topic: string;
   readonly name: string;
   readonly count: number;
   readonly bodyBytes?: number;
+  readonly queue?: number;
 };
 
 export const bodyText = (name: string, n: number): string => `${name} ${n} `;
@@ -44,14 +45,14 @@ function valueFrom<Value>(broker: Broker, result: Result<Value>): Value {
 }
 
 /** `src/brokers/rocketmq/probe.ts` explains the one-letter field names. */
-const sendsOf = ({ topic, name, count, bodyBytes = BODY_BYTES }: Batch): Asked[] =>
+const sendsOf = ({ topic, name, count, bodyBytes = BODY_BYTES, queue = 0 }: Batch): Asked[] =>
   Array.from({ length: count }, (_, n) => ({
     fields: {
       a: 'rows',
       b: topic,
       c: 'TBW102',
       d: 1,
-      e: 0,
+      e: queue,
       f: 0,
       g: Date.now(),
       h: 0,
@@ -73,10 +74,16 @@ export async function sendUnconfirmed(master: Broker, batch: Batch): Promise<voi
     throw new Error(`${master.name} answers a send that no slave has with ${other.code}: ${other.remark}`);
 }
 
-export async function createTopic(broker: Broker, topic: string): Promise<void> {
-  const queues = { readQueueNums: 1, writeQueueNums: 1, perm: READ_AND_WRITE };
+export async function createTopic(broker: Broker, topic: string, queueCount = 1): Promise<void> {
+  const queues = { readQueueNums: queueCount, writeQueueNums: queueCount, perm: READ_AND_WRITE };
   const fields = { topic, defaultTopic: 'TBW102', ...queues, topicFilterType: 'SINGLE_TAG', order: false };
   await ask(broker, ADMIN_REQUEST.updateTopic, { fields });
+}
+
+/** Deletes a topic at a master whose slave copies the log, but cannot confirm that it has the offsets. */
+export async function deleteTopicUnconfirmed(master: Broker, topic: string): Promise<void> {
+  const [answer] = await askAll(master, ADMIN_REQUEST.deleteTopic, [{ fields: { topic } }]);
+  if (await hasTopic(master, topic)) throw new Error(`${master.name} has kept ${topic}: ${answer?.remark}`);
 }
 
 export async function hasTopic(broker: Broker, topic: string): Promise<boolean> {

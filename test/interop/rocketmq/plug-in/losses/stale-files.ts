@@ -1,7 +1,16 @@
 /** A slave has every offset of its master's log, but its files hide messages or hold others. */
 import { eventually } from '../../../../support/eventually.ts';
+import { BROKER_PORT } from '../../broker.ts';
 import { CLUSTER } from '../../ground.ts';
-import { awaitQueueEnd, createTopic, reportOf, send, sendUnconfirmed } from './requests.ts';
+import {
+  awaitQueueEnd,
+  createTopic,
+  deleteTopicUnconfirmed,
+  hasTopic,
+  reportOf,
+  send,
+  sendUnconfirmed,
+} from './requests.ts';
 import { LOG_FILE_BYTES, SET, type Stage, type StagedRow } from './stage.ts';
 import { epochsOf } from './store-files.ts';
 
@@ -35,6 +44,33 @@ async function recreatedTopic(stage: Stage): Promise<void> {
   await handler.readToEnd(second);
   handler.expectAll(fresh, 'messages of a topic that was deleted and created again before a failover');
   handler.expectNone(deleted, 'messages of the deleted topic');
+}
+
+/** The cut stretches the second for which a slave has a new topic's messages, but not its settings. */
+async function uncopiedTopics(stage: Stage): Promise<void> {
+  const { first, second, ground, findings } = stage;
+  const created = { topic: 'uncopied', name: 'in-new-topic', count: 20 };
+  const resized = { topic: 'resized', name: 'in-new-queue', count: 20, queue: 2 };
+  const deleted = { topic: 'short-lived', name: 'deleted', count: 20 };
+  await stage.createTopic(resized.topic);
+  await ground.sites.cut(first.name, second.name, { port: BROKER_PORT });
+  for (const batch of [created, resized, deleted]) {
+    await createTopic(first, batch.topic, batch === resized ? resized.queue + 1 : 1);
+    await send(first, batch);
+  }
+  await deleteTopicUnconfirmed(first, deleted.topic);
+  if (await hasTopic(second, created.topic)) throw new Error('the slave has copied the topic');
+
+  await stage.failOver();
+  findings.expect(
+    !(await hasTopic(second, deleted.topic)),
+    'the new master has created a deleted topic again',
+  );
+  for (const batch of [created, resized]) {
+    const handler = await stage.startHandler({ topic: batch.topic });
+    await handler.awaitAll(batch);
+    handler.expectAll(batch, 'messages in a queue whose settings the successor had not copied');
+  }
 }
 
 /** Nothing else may write in this row, because the successor's messages have to lie exactly where the failed sends lay. */
@@ -108,6 +144,12 @@ export const RECREATED_TOPIC: StagedRow = {
   name: 'loss-in-recreated-topic',
   what: 'a successor delivers the new messages of a topic that was deleted and created again, and no deleted one',
   run: recreatedTopic,
+};
+
+export const UNCOPIED_TOPICS: StagedRow = {
+  name: 'loss-in-uncopied-topic',
+  what: 'a successor delivers the messages of a topic that was created or resized just before the failover',
+  run: uncopiedTopics,
 };
 
 export const TRUNCATED_TAIL: StagedRow = {
