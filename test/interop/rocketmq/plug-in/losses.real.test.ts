@@ -8,8 +8,10 @@ import { EPOCH_FILES, LOST_EPOCHS } from './losses/epoch-files.ts';
 import { POSITIONS, PROMPT_EXPIRY } from './losses/positions.ts';
 import {
   BLOCKED_SUCCESSOR,
+  DELAYS_AT_STOP,
   RE_ELECTED_MASTER,
   REVIVE_SCAN_MS,
+  SPREAD_DELAYS_S,
   UNCONFIRMED_RETRIES,
 } from './losses/redeliveries.ts';
 import { QUICK_REDELIVERY, rowsOn, setPlan } from './losses/stage.ts';
@@ -21,7 +23,8 @@ import {
 } from './losses/stale-files.ts';
 
 const HOUR_MS = 3_600_000;
-const RELEASE_WITH_EPOCH_FAULTS = '5.3.1';
+/** The last release that can miss an epoch, and that skips a delayed message which its store refuses. */
+const RELEASE_WITH_OLD_FAULTS = '5.3.1';
 
 const redeliveringPair: GroundPlanner = () => setPlan(() => QUICK_REDELIVERY);
 const quietPair: GroundPlanner = () => setPlan(() => ({}));
@@ -37,9 +40,13 @@ const pairWithIdleSuccessor: GroundPlanner = () =>
     ...(position === 1 && { reviveScanTime: REVIVE_SCAN_MS.never, transactionCheckInterval: HOUR_MS }),
   }));
 
-const pairWithEpochFaults: GroundPlanner = async () => {
-  const release = await resolveBroker(RELEASE_WITH_EPOCH_FAULTS);
-  return setPlan(() => ({ haHousekeepingInterval: 4_000 }), { version: 'newest', release });
+const pairWithOldFaults: GroundPlanner = async () => {
+  const release = await resolveBroker(RELEASE_WITH_OLD_FAULTS);
+  const messageDelayLevel = SPREAD_DELAYS_S.map((seconds) => `${seconds}s`).join(' ');
+  return setPlan(() => ({ haHousekeepingInterval: 4_000, messageDelayLevel }), {
+    version: 'newest',
+    release,
+  });
 };
 
 /** Continuous integration runs these rows. The others are long. */
@@ -61,7 +68,7 @@ testRows(
     ...rowsOn(quietThree, ON_THREE_BROKERS),
     ...rowsOn(oldestPair, [PROMOTED_IN_PADDING]),
     ...rowsOn(pairWithIdleSuccessor, [...RE_ELECTED_MASTER, ...POSITIONS]),
-    ...rowsOn(pairWithEpochFaults, EPOCH_FILES),
+    ...rowsOn(pairWithOldFaults, [...EPOCH_FILES, DELAYS_AT_STOP]),
   ],
   ({ name }) => (ALWAYS_RUN.includes(name) ? {} : long('rocketmq')),
 );

@@ -10,7 +10,12 @@ import org.apache.rocketmq.remoting.protocol.RemotingCommand;
 import org.apache.rocketmq.remoting.protocol.RequestCode;
 import pollux.rocketmq.store.BrokerStore;
 
-/** Applies {@link FirstOffsets} and {@link StalePositions} to the requests with which consumers read and commit at a master. */
+/**
+ * Applies {@link FirstOffsets} and {@link StalePositions} to the requests with which consumers read and commit at a master.
+ *
+ * <p>A broker without a role serves no consumer. Its configuration file may still call it the master, and its store may be
+ * older than the set's. It would then deliver deleted messages, and move consumers to its own queues' ends.
+ */
 final class ConsumerPositions {
   /** Further requests are served at once. */
   private static final int MAX_DEFERRED_REQUESTS = 10_000;
@@ -38,6 +43,7 @@ final class ConsumerPositions {
 
   private RemotingCommand pull(ChannelHandlerContext connection, RemotingCommand request, Processors.Stock stock) throws Exception {
     MasterEpoch epoch = replication.masterEpoch();
+    if (epoch == null && replication.following() == null) return HeldAnswer.refusal("This broker has no role yet.");
     ConsumerRequest pull = epoch == null ? null : ConsumerRequest.of(broker, request);
     if (pull == null || pull.queueId < 0) return stock.processor.processRequest(connection, request);
     if (!epoch.cleanlinessKnown.isDone() && defer(epoch.cleanlinessKnown, connection, request, stock, this::pull)) return null;
@@ -48,7 +54,9 @@ final class ConsumerPositions {
 
   private RemotingCommand pop(ChannelHandlerContext connection, RemotingCommand request, Processors.Stock stock) throws Exception {
     MasterEpoch epoch = replication.masterEpoch();
-    ConsumerRequest pop = epoch == null ? null : ConsumerRequest.of(broker, request);
+    // Only a master can store the checkpoint by which an unacknowledged message is delivered again.
+    if (epoch == null) return HeldAnswer.refusal(HeldAnswer.NOT_MASTER);
+    ConsumerRequest pop = ConsumerRequest.of(broker, request);
     boolean isFirst = pop != null && firstOffsets.commitForPop(pop);
     return isFirst ? serveAfterCopy(epoch, connection, request, stock) : stock.processor.processRequest(connection, request);
   }

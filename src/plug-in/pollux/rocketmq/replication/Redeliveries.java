@@ -9,12 +9,15 @@ import org.apache.rocketmq.store.PutMessageResult;
 import org.apache.rocketmq.store.hook.PutMessageHook;
 
 /**
- * Holds back the threads that deliver timer messages and unacknowledged POP messages while a master cannot store them,
- * as when its disk is full. Those threads give a message up for good if the store refuses it a few times.
+ * Holds back the threads that deliver delayed messages, timer messages and unacknowledged POP messages while a master cannot
+ * store them, as when its disk is full. Those threads give a message up for good if the store refuses it a few times. Up to
+ * 5.3.1, one refusal is enough for a delayed message.
  */
 final class Redeliveries implements PutMessageHook {
   private static final String REVIVE_THREADS = "PopReviveService_";
   private static final String TIMER_THREADS = "TimerDequeuePutMessageService";
+  private static final String DELAY_THREADS = "ScheduleMessageTimerThread_";
+  private static final String STOPS = "pollux: the broker stops before it could store a redelivery.";
   private static final long POLL_MS = 100;
 
   private final BrokerController broker;
@@ -42,16 +45,26 @@ final class Redeliveries implements PutMessageHook {
   /** A master that has stepped down lets the store refuse, because it replaces its progress with its successor's. */
   @Override
   public PutMessageResult executeBeforePutMessage(MessageExt message) {
-    MessageStore store = broker.getMessageStore();
-    while (gate.isOpen() && (!store.getRunningFlags().isWriteable() || store.isOSPageCacheBusy()) && isRedelivery()) {
-      // After an exception, both kinds of thread leave the message for the broker's next start.
-      if (isStopping) throw new IllegalStateException("pollux: the broker stops before it could store a redelivery.");
-      LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(POLL_MS));
-    }
+    while (!isStopping && isHeld()) LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(POLL_MS));
+    if (!isStopping) return null;
+    // A stopping broker shuts its store down before its scheduler. The scheduler skips a message after an Exception, but not after an Error.
+    if (isDelayThread()) throw new Error(STOPS);
+    // After an exception, the other two kinds of thread leave the message for the broker's next start.
+    if (isHeld()) throw new IllegalStateException(STOPS);
     return null;
   }
 
-  /** Whether the current thread is one of those. */
+  private boolean isHeld() {
+    MessageStore store = broker.getMessageStore();
+    boolean isRefusing = !store.getRunningFlags().isWriteable() || store.isOSPageCacheBusy();
+    return gate.isOpen() && isRefusing && (isRedelivery() || isDelayThread());
+  }
+
+  private static boolean isDelayThread() {
+    return Thread.currentThread().getName().startsWith(DELAY_THREADS);
+  }
+
+  /** Whether the current thread delivers timer messages or POP messages. Unlike delayed messages, those wait for the slaves. */
   static boolean isRedelivery() {
     String thread = Thread.currentThread().getName();
     return thread.startsWith(REVIVE_THREADS) || thread.startsWith(TIMER_THREADS);

@@ -37,7 +37,8 @@ final class SlaveRequests {
     Runnable replaced = newest.put(slaveId, () -> {
       try {
         server.serve(slaveId, request, held);
-      } catch (Exception failure) {
+      } catch (Exception | InternalError failure) {
+        // The JVM throws that error when it cannot read a page of a mapped file.
         held.refuse("The request has failed: " + failure);
       }
     });

@@ -38,6 +38,7 @@ final class StalePositions {
 
   /** Returns the answer that moves the consumer back, or null if the pull may be served. */
   RemotingCommand checkPull(MasterEpoch epoch, Channel connection, ConsumerRequest pull) {
+    if (isBeyondQueueEnd(pull)) return movedTo(highestValidPosition(pull), pull);
     String cause = causeOfCheck(epoch, pull);
     if (cause == null) return null;
     if (connection.attr(CHECKED).get() == null) connection.attr(CHECKED).setIfAbsent(new ConcurrentHashMap<>());
@@ -49,6 +50,16 @@ final class StalePositions {
     note(checked, keyOf(pull), cause);
     note(checkedByHost, hostOf(connection) + keyOf(pull), cause);
     return null;
+  }
+
+  /**
+   * A slave's dispatcher can be ahead of its master's, so a consumer can come from there with such a position. RocketMQ would
+   * move the consumer to the queue's end, and the consumer would commit that offset and drop its unfinished messages.
+   */
+  private boolean isBeyondQueueEnd(ConsumerRequest pull) {
+    long end = store.queues.entriesOf(pull.queue()).endIndex();
+    // The end is also 0 for a queue that the store has not opened yet. If it really is empty, RocketMQ's own answer is right.
+    return end > 0 && Processors.numberOf(pull.command, "queueOffset") > end && isOfApplication(pull);
   }
 
   boolean isStaleCommit(MasterEpoch epoch, Channel connection, ConsumerRequest commit) {
@@ -72,8 +83,13 @@ final class StalePositions {
   private String causeOfCheck(MasterEpoch epoch, ConsumerRequest request) {
     Deletion deletion = recentDeletionOf(request);
     if (!epoch.isUnclean() && deletion == null) return null;
-    if (request.isBroadcasting() || MixAll.isSysConsumerGroup(request.group) || MixAll.TOOLS_CONSUMER_GROUP.equals(request.group)) return null;
+    if (!isOfApplication(request)) return null;
     return epoch.number + "/" + (deletion == null ? "" : deletion.logOffset);
+  }
+
+  /** Whether the request's group is an application's, whose committed offset says what it has finished. */
+  private static boolean isOfApplication(ConsumerRequest request) {
+    return !request.isBroadcasting() && !MixAll.isSysConsumerGroup(request.group) && !MixAll.TOOLS_CONSUMER_GROUP.equals(request.group);
   }
 
   private Deletion recentDeletionOf(ConsumerRequest request) {

@@ -1,9 +1,10 @@
 /** The new master has the messages, but a consumer's position could lie beyond them. */
+import { RESPONSE } from '../../../../../src/rocketmq/wire/codes.ts';
 import { eventually } from '../../../../support/eventually.ts';
 import { BROKER_PORT } from '../../broker.ts';
 import type { Settings } from '../../ground.ts';
-import { awaitOffset, extentOf, send } from './requests.ts';
-import { LOG_FILE_BYTES, SET, type Stage, type StagedRow } from './stage.ts';
+import { awaitOffset, awaitQueueEnd, changeSetting, extentOf, pullAt, send } from './requests.ts';
+import { LOG_FILE_BYTES, SET, SLAVE_TIMEOUT_MS, type Stage, type StagedRow } from './stage.ts';
 import { ageLog } from './store-files.ts';
 
 /** From a minute after its start, a broker deletes old files at once. By default it does so only at four in the morning. */
@@ -76,6 +77,50 @@ async function unsafeElection(stage: Stage): Promise<void> {
   );
 }
 
+/** A consumer gets such a position from a slave whose dispatcher is ahead of its master's. That race cannot be provoked at will. */
+async function beyondQueueEnd(stage: Stage): Promise<void> {
+  const topic = 'beyond-the-end';
+  const finished = { topic, name: 'finished', count: 5 };
+  const unfinished = { topic, name: 'unfinished', count: 5 };
+  const end = finished.count + unfinished.count;
+  await stage.createTopic(topic);
+  await send(stage.first, finished);
+  const handler = await stage.startHandler({ topic });
+  await awaitOffset(stage.first, topic, topic, finished.count);
+  await handler.close();
+  await send(stage.first, unfinished);
+  await awaitQueueEnd(stage.first, topic, end);
+
+  const answer = await pullAt(stage.first, topic, end + 1);
+  const movedTo = Number(answer.fields.get('nextBeginOffset'));
+  stage.findings.expect(
+    movedTo === finished.count,
+    `the master moves a consumer to ${movedTo}, but its group has finished only ${finished.count} messages`,
+  );
+}
+
+async function withoutRole(stage: Stage): Promise<void> {
+  const { first, ground } = stage;
+  const topic = 'without-role';
+  await stage.createTopic(topic);
+  await send(first, { topic, name: 'earlier', count: 5 });
+  await awaitQueueEnd(first, topic, 5);
+  // Any change of a setting writes the master's role into its configuration file, so it starts as if it still were the master.
+  await changeSetting(first, 'slaveTimeout', SLAVE_TIMEOUT_MS);
+  await stage.failOver();
+  await ground.sites.cut(
+    first.name,
+    ground.tier.nodes.map(({ name }) => name),
+  );
+  await first.start();
+
+  const answer = await pullAt(first, topic, 0);
+  stage.findings.expect(
+    answer.code === RESPONSE.systemError && answer.remark?.includes('has no role') === true,
+    `a replaced master without a role answers a pull with ${answer.code}: ${answer.remark}`,
+  );
+}
+
 export const POSITIONS: readonly StagedRow[] = [
   {
     name: 'new-group-backlog',
@@ -86,5 +131,15 @@ export const POSITIONS: readonly StagedRow[] = [
     name: 'unsafe-election-position',
     what: "a running consumer that has read beyond an unsafely elected slave's log skips none of its new messages",
     run: unsafeElection,
+  },
+  {
+    name: 'position-beyond-the-end',
+    what: "a consumer that is ahead of its master's queue goes back to its committed offset, and so keeps its unfinished messages",
+    run: beyondQueueEnd,
+  },
+  {
+    name: 'pull-without-role',
+    what: 'a restarted broker serves no consumer from its old store before it has a role',
+    run: withoutRole,
   },
 ];

@@ -172,6 +172,47 @@ async function reElectedTransactions(stage: Stage): Promise<void> {
   await expectCommitted(stage, handler, open);
 }
 
+/** The brokers of `DELAYS_AT_STOP` need these levels. Together they last longer than a broker's orderly stop. */
+export const SPREAD_DELAYS_S = Array.from({ length: 15 }, (_, level) => level + 1);
+
+async function delaysAtStop(stage: Stage): Promise<void> {
+  const topic = 'delays-at-stop';
+  await stage.createTopic(topic);
+  await stage.onShortage('block');
+  // The messages of one second at every level fall due without a pause, also between the stops of the store and of the scheduler.
+  const batches: Batch[] = [];
+  for (const untilMs = Date.now() + 1_000; Date.now() < untilMs; ) {
+    const round = SPREAD_DELAYS_S.map((delayLevel) => ({
+      topic,
+      name: `delayed-${batches.length + delayLevel}`,
+      count: 1,
+      delayLevel,
+    }));
+    await Promise.all(round.map((batch) => send(stage.first, batch)));
+    batches.push(...round);
+  }
+  // A successor would deliver from its own, earlier progress, which would hide the loss.
+  await stage.second.kill();
+  await stage.first.stop();
+  await stage.first.start();
+  await stage.awaitElected(stage.first);
+  await stage.repair();
+
+  const handler = await stage.startHandler({ topic });
+  const countMissing = (): number => batches.filter((batch) => !handler.hasAll(batch)).length;
+  await eventually('all delayed messages arrive', () => countMissing() === 0).catch(() => false);
+  stage.findings.expect(
+    countMissing() === 0,
+    `never handled: ${countMissing()} of ${batches.length} delayed messages, some of which fell due while their master stopped`,
+  );
+}
+
+export const DELAYS_AT_STOP: StagedRow = {
+  name: 'delays-at-stop',
+  what: 'a master that is stopped in order skips no delayed message',
+  run: delaysAtStop,
+};
+
 export const BLOCKED_SUCCESSOR: StagedRow = {
   name: 'loss-under-block',
   what: 'a new master that refuses sends keeps POP redeliveries and committed transactions',

@@ -12,6 +12,7 @@ import { eventually } from '../../../../support/eventually.ts';
 import { type Asked, bodyOf, remotingClient } from '../../../../support/remoting-client.ts';
 import { BROKER_PORT, type Broker, connectToBroker } from '../../broker.ts';
 
+const PULL_MESSAGE = 11;
 const POP_MESSAGE = 200_050;
 const READ_AND_WRITE = 6;
 /** All bodies have this length by default, so that the messages of one topic take the same room in the log. */
@@ -24,6 +25,8 @@ export type Batch = {
   readonly count: number;
   readonly bodyBytes?: number;
   readonly queue?: number;
+  /** A position in the broker's `messageDelayLevel`, from 1 on. */
+  readonly delayLevel?: number;
 };
 
 export const bodyText = (name: string, n: number): string => `${name} ${n} `;
@@ -45,7 +48,7 @@ function valueFrom<Value>(broker: Broker, result: Result<Value>): Value {
 }
 
 /** `src/brokers/rocketmq/probe.ts` explains the one-letter field names. */
-const sendsOf = ({ topic, name, count, bodyBytes = BODY_BYTES, queue = 0 }: Batch): Asked[] =>
+const sendsOf = ({ topic, name, count, bodyBytes = BODY_BYTES, queue = 0, delayLevel }: Batch): Asked[] =>
   Array.from({ length: count }, (_, n) => ({
     fields: {
       a: 'rows',
@@ -56,7 +59,7 @@ const sendsOf = ({ topic, name, count, bodyBytes = BODY_BYTES, queue = 0 }: Batc
       f: 0,
       g: Date.now(),
       h: 0,
-      i: 'WAIT\x01true\x02',
+      i: `WAIT\x01true\x02${delayLevel === undefined ? '' : `DELAY\x01${delayLevel}\x02`}`,
     },
     body: Buffer.from(bodyText(name, n).padEnd(bodyBytes)),
   }));
@@ -105,6 +108,23 @@ export async function popAndDie(
   const queue = { consumerGroup: topic, topic, queueId: 0, initMode: 0, expType: 'TAG', exp: '*' };
   const fields = { ...queue, maxMsgNums: count, invisibleTime, pollTime: 0, bornTime: Date.now() };
   await ask(master, POP_MESSAGE, { fields });
+}
+
+/** Pulls the first queue of a topic for the group with the topic's name, and commits nothing. */
+export async function pullAt(broker: Broker, topic: string, queueOffset: number): Promise<RemotingCommand> {
+  const hasSubscription = 4;
+  const queue = {
+    consumerGroup: topic,
+    topic,
+    queueId: 0,
+    subscription: '*',
+    subVersion: 0,
+    expressionType: 'TAG',
+  };
+  const limits = { maxMsgNums: 32, suspendTimeoutMillis: 0 };
+  const fields = { ...queue, ...limits, queueOffset, sysFlag: hasSubscription, commitOffset: 0 };
+  const [answer] = await askAll(broker, PULL_MESSAGE, [{ fields }]);
+  return must(answer, 'each request has an answer');
 }
 
 /** The offsets of the first message and of the next one in a topic's first queue. */

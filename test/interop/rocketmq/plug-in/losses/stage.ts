@@ -22,11 +22,12 @@ import { type Batch, createTopic, reportOf, send } from './requests.ts';
 /** Every broker has a topic with the name of its set. */
 export const SET = 'set-a';
 export const LOG_FILE_BYTES = 1_048_576;
+/** The master reports a missing slave before the client's own timeout of 3 s. */
+export const SLAVE_TIMEOUT_MS = 2_000;
 
 const SET_SETTINGS: Settings = {
   mappedFileSizeCommitLog: LOG_FILE_BYTES,
-  // The master reports a missing slave before the client's own timeout of 3 s.
-  slaveTimeout: 2_000,
+  slaveTimeout: SLAVE_TIMEOUT_MS,
   messageDelayLevel: '1s 1s 1s 1s 1s 1s',
 };
 
