@@ -31,6 +31,8 @@ const ownJar = (artifact: string): string => resolve(repositoryRoot, `dist/java/
 const LIBRARY = ownJar('pollux-rocketmq');
 /** Another release's jar shows that a test sees the fault which this release has fixed. */
 export const BROKER_HOOK = process.env['INTEROP_PLUG_IN'] ?? ownJar('pollux-rocketmq-broker');
+/** The release that `deploy/qualify-rocketmq.sh` tries. Brokers with the plug-in run it in place of the newest one, and accept it. */
+export const RELEASE_ON_TRIAL = process.env['INTEROP_ROCKETMQ'];
 /** The class path of the agent beside RocketMQ's jars. */
 export const AGENT_CLASSES = `${CLASSES}:${LIBRARY}`;
 
@@ -96,9 +98,11 @@ export async function resolveVersion(
   await resolveClassPath(name, stamp, pom, { version, artifact: name, group });
 }
 
+export const brokerClassPathOf = (version: string): string => `broker-${version}`;
+
 /** A broker's class path, without the name server, which Maven Central lacks for some releases. Returns its name for `release`. */
 export async function resolveBroker(version: string): Promise<string> {
-  const name = `broker-${version}`;
+  const name = brokerClassPathOf(version);
   await resolveClassPath(name, name, source('proxy-pom.xml'), { version, artifact: 'rocketmq-broker' });
   return name;
 }
@@ -141,6 +145,7 @@ export async function findJars(progress: (line: string) => void): Promise<Jars |
       await resolveVersion(version);
       progress(`RocketMQ ${version}: ${classPath(version).split(':').length} jars`);
     }
+    if (RELEASE_ON_TRIAL !== undefined) await resolveBroker(RELEASE_ON_TRIAL);
     await buildLibrary();
     await compile();
   } catch (error) {

@@ -4,10 +4,12 @@ import { must } from '../../../../src/core/primitives/assert.ts';
 import { eventually } from '../../../support/eventually.ts';
 import { long } from '../../../support/long.ts';
 import { CLIENT_IDC, type GroundPlan, type RocketmqGround, type SetPlan, type Settings } from '../ground.ts';
-import { resolveVersion } from '../jars.ts';
+import { RELEASE_ON_TRIAL, resolveBroker } from '../jars.ts';
+import { pollux } from '../near/ground.ts';
 import type { Findings, Row } from '../row.ts';
 import { testRows } from '../row-tests.ts';
 import { everythingSigned } from '../rows/secured.ts';
+import { AS_NEXT_MINOR, changedRelease, type Renaming } from './changed-release.ts';
 
 /** Every broker has a topic with the name of its set. */
 const SET = 'set-a';
@@ -40,11 +42,10 @@ const pairOf = (release: string, settings: Settings): SetPlan => ({
 type Variant = 'plain' | 'acl' | 'rocksdb' | 'flood';
 
 async function planOf(release: string, variant: Variant, directory: string): Promise<GroundPlan> {
-  await resolveVersion(release);
   const signed = variant === 'acl' ? everythingSigned(directory) : undefined;
   const store = variant === 'rocksdb' ? { storeType: 'defaultRocksDB' } : {};
   return {
-    sets: [pairOf(release, { ...FEATURES, ...store, ...signed?.broker })],
+    sets: [pairOf(await resolveBroker(release), { ...FEATURES, ...store, ...signed?.broker })],
     configuration: signed?.nodes ?? {},
     client: { properties: { 'agent.heartbeatMs': 2_000, ...signed?.client } },
   };
@@ -111,14 +112,17 @@ const mixtureRow = (release: string, variant: Variant): Row => ({
   run: (ground, findings) => mixedFaults(ground, findings, variant),
 });
 
-const refusalRow = (name: string, release: string, settings: Settings, message: string): Row => ({
+/** `resolve` returns the name of the broker's class path. */
+const refusalRow = (
+  name: string,
+  resolve: () => Promise<string>,
+  settings: Settings,
+  message: string,
+): Row => ({
   name: `plug-in-refuses-${name}`,
   what: 'the broker does not start, and says why',
   at: 'pollux',
-  ground: async () => {
-    await resolveVersion(release);
-    return { sets: [pairOf(release, settings)], startsBrokers: true };
-  },
+  ground: async () => ({ sets: [pairOf(await resolve(), settings)], startsBrokers: true }),
   run: async ({ brokers }, findings) => {
     const outcome = await must(brokers[0], 'the set has a broker')
       .start()
@@ -127,17 +131,75 @@ const refusalRow = (name: string, release: string, settings: Settings, message: 
   },
 });
 
-testRows(
-  [
-    ...['5.4.0', '5.5.0', '5.5.1'].flatMap((release) => [
-      mixtureRow(release, 'acl'),
-      mixtureRow(release, 'rocksdb'),
-      mixtureRow(release, 'flood'),
-    ]),
-    ...['5.1.4', '5.2.0'].map((release) => mixtureRow(release, 'plain')),
-    refusalRow('release', '5.1.1', {}, 'does not fit RocketMQ 5.1.1'),
-    refusalRow('faulty-release', '5.3.3', {}, 'does not fit RocketMQ 5.3.3'),
-    refusalRow('setting', '5.5.0', { allAckInSyncStateSet: false }, 'needs allAckInSyncStateSet=true'),
-  ],
-  () => long('rocketmq'),
-);
+const ACCEPTS_NEXT_MINOR = { polluxAcceptRelease: '5.6.0' };
+
+/** Each of these members is first used long after the start. */
+const CHANGED_MEMBERS: Readonly<Record<string, Renaming>> = {
+  called: {
+    artifact: 'rocketmq-broker',
+    className: 'org.apache.rocketmq.broker.processor.AckMessageProcessor',
+    from: 'getPopReviveServices',
+    to: 'getPopReviveServicez',
+  },
+  overridden: {
+    artifact: 'rocketmq-store',
+    className: 'org.apache.rocketmq.store.ha.autoswitch.AutoSwitchHAService',
+    from: 'maybeShrinkSyncStateSet',
+    to: 'maybeShrinkSyncStateSez',
+  },
+  private: {
+    artifact: 'rocketmq-broker',
+    className: 'org.apache.rocketmq.broker.processor.PopReviveService',
+    from: 'reviveOffset',
+    to: 'reviveOffsez',
+  },
+};
+
+const ACCEPTED_RELEASE: Row = {
+  name: 'plug-in-accepts-release',
+  what: 'a broker of an untested release runs if its file names that release, and the tier shows that',
+  at: 'pollux',
+  ground: async () => ({
+    sets: [pairOf(await changedRelease('accepted', [AS_NEXT_MINOR]), ACCEPTS_NEXT_MINOR)],
+  }),
+  run: async (ground) => {
+    await eventually('the set shows the notice', async () =>
+      /releaseUntested.*RocketMQ\s+5\.6\.0\s+on\s+broker\s+1/s.test(
+        await pollux(ground, 'broker-set', 'show', SET),
+      ),
+    );
+  },
+};
+
+const variantsOf = (release: string): Row[] =>
+  (['acl', 'rocksdb', 'flood'] as const).map((variant) => mixtureRow(release, variant));
+
+const ALL_ROWS = [
+  ...['5.4.0', '5.5.0', '5.5.1'].flatMap(variantsOf),
+  ...['5.1.4', '5.2.0'].map((release) => mixtureRow(release, 'plain')),
+  refusalRow('release', () => resolveBroker('5.1.1'), {}, 'does not fit RocketMQ 5.1.1'),
+  refusalRow('faulty-release', () => resolveBroker('5.3.3'), {}, 'does not fit RocketMQ 5.3.3'),
+  refusalRow(
+    'setting',
+    () => resolveBroker('5.5.0'),
+    { allAckInSyncStateSet: false },
+    'needs allAckInSyncStateSet=true',
+  ),
+  refusalRow(
+    'untested-release',
+    () => changedRelease('untested', [AS_NEXT_MINOR]),
+    { polluxAcceptRelease: '5.6.1' },
+    'set polluxAcceptRelease=5.6.0 in broker.conf',
+  ),
+  ...Object.entries(CHANGED_MEMBERS).map(([kind, member]) =>
+    refusalRow(
+      `${kind}-member`,
+      () => changedRelease(kind, [AS_NEXT_MINOR, member]),
+      ACCEPTS_NEXT_MINOR,
+      member.from,
+    ),
+  ),
+  ACCEPTED_RELEASE,
+];
+
+testRows(RELEASE_ON_TRIAL === undefined ? ALL_ROWS : variantsOf(RELEASE_ON_TRIAL), () => long('rocketmq'));

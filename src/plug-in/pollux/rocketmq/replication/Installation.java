@@ -60,15 +60,16 @@ public final class Installation implements BrokerAttachedPlugin {
   /** The first step, while the broker builds its store. Returns that broker. */
   public static BrokerController begin(MessageStorePluginContext context, MessageStore store, Class<?> plugIn) {
     try {
-      Requirements.checkRelease();
+      Requirements.checkShape();
       BrokerController broker = PrivateFields.brokerOf(context);
+      Requirements.checkRelease(broker);
       Requirements.checkSettings(broker, plugIn);
       Installation installation = new Installation(broker, store);
       PrivateFields.setHaService(store.getCommitLog().getMessageStore(), installation.replication);
       broker.getBrokerAttachedPlugins().add(installation);
       return broker;
     } catch (LinkageError missing) {
-      throw Requirements.unfitRelease(missing.toString());
+      throw Requirements.unfitRelease(missing.getClass() == LinkageError.class ? missing.getMessage() : missing.toString());
     }
   }
 

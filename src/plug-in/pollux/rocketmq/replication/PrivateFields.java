@@ -2,6 +2,7 @@ package pollux.rocketmq.replication;
 
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;
+import java.lang.reflect.Modifier;
 import java.util.Map;
 import org.apache.rocketmq.broker.BrokerController;
 import org.apache.rocketmq.broker.controller.ReplicasManager;
@@ -12,6 +13,7 @@ import org.apache.rocketmq.broker.processor.PopMessageProcessor;
 import org.apache.rocketmq.broker.processor.PopReviveService;
 import org.apache.rocketmq.store.DefaultMessageStore;
 import org.apache.rocketmq.store.MessageStore;
+import org.apache.rocketmq.store.ha.HAService;
 import org.apache.rocketmq.store.ha.autoswitch.AutoSwitchHAClient;
 import org.apache.rocketmq.store.ha.autoswitch.AutoSwitchHAService;
 import org.apache.rocketmq.store.ha.autoswitch.EpochFileCache;
@@ -41,16 +43,27 @@ final class PrivateFields {
     write(BrokerController.class, "replicasManager", broker, manager);
   }
 
-  /** These members are first used when the broker gets a role, or a consumer. */
-  static void checkLateMembers() {
+  /** Some of these members are first used when the broker gets a role, or a consumer. */
+  static void checkAll() {
     try {
-      field(AutoSwitchHAService.class, "haClient");
-      field(PopReviveService.class, "reviveOffset");
-      field(ConsumerOffsetManager.class, "resetOffsetTable");
+      checkField(NotifyMessageArrivingListener.class, "pullRequestHoldService", PullRequestHoldService.class);
+      checkField(PullRequestHoldService.class, "brokerController", BrokerController.class);
+      checkField(DefaultMessageStore.class, "haService", HAService.class);
+      checkField(AutoSwitchHAService.class, "epochCache", EpochFileCache.class);
+      checkField(AutoSwitchHAService.class, "haClient", AutoSwitchHAClient.class);
+      checkField(BrokerController.class, "replicasManager", ReplicasManager.class);
+      checkField(PopReviveService.class, "reviveOffset", long.class);
+      checkField(ConsumerOffsetManager.class, "resetOffsetTable", Map.class);
       initOffsetMethod();
     } catch (ReflectiveOperationException missing) {
-      throw Requirements.unfitRelease(missing.toString());
+      throw Requirements.unfitRelease("it lacks the private member " + missing.getMessage());
     }
+  }
+
+  private static void checkField(Class<?> owner, String name, Class<?> type) throws NoSuchFieldException {
+    Field field = field(owner, name);
+    boolean fits = type.isAssignableFrom(field.getType()) && !Modifier.isStatic(field.getModifiers());
+    if (!fits) throw Requirements.unfitRelease(owner.getSimpleName() + "." + name + " has another type");
   }
 
   static void setHaClient(AutoSwitchHAService service, AutoSwitchHAClient client) {

@@ -1,7 +1,5 @@
 package pollux.rocketmq.replication;
 
-import java.lang.reflect.Method;
-import java.lang.reflect.Modifier;
 import java.util.Arrays;
 import java.util.Properties;
 import java.util.regex.Pattern;
@@ -15,6 +13,8 @@ final class Requirements {
   /** The plug-in relies on the order of calls inside the broker, so each new minor release has to be read and tested. */
   private static final Pattern RELEASES = Pattern.compile("5\\.1\\.4|5\\.[2-5]\\.\\d+");
   private static final String RELEASES_TEXT = "5.1.4 to 5.5";
+  private static final Pattern OLDER_RELEASES = Pattern.compile("([0-4]\\.|5\\.0\\.|5\\.1\\.[0-3]).*");
+  private static final String ACCEPT_RELEASE = "polluxAcceptRelease";
   /** Their dispatcher never stops while the log has unconfirmed messages, and truncation waits for it. */
   private static final Pattern FAULTY_RELEASES = Pattern.compile("5\\.3\\.[23]");
   /** A re-elected master goes on sending its former epoch on the connections that it has. */
@@ -30,31 +30,25 @@ final class Requirements {
     return Arrays.stream(AdminBrokerProcessor.class.getDeclaredMethods()).anyMatch(method -> method.getName().equals("deleteTopicList"));
   }
 
-  static void checkRelease() {
-    if (!RELEASES.matcher(release()).matches()) throw unfitRelease("this jar is made for " + RELEASES_TEXT);
+  /** Whether this jar is made for the broker's release. Any other release runs only if the operator has accepted it. */
+  static boolean isTestedRelease() {
+    return RELEASES.matcher(release()).matches();
+  }
+
+  /** Runs before anything else of RocketMQ is used, because an older release may lack it. */
+  static void checkShape() {
+    if (OLDER_RELEASES.matcher(release()).matches()) throw unfitRelease("this jar is made for " + RELEASES_TEXT);
     if (FAULTY_RELEASES.matcher(release()).matches()) throw unfitRelease("a replaced master hangs in this release");
-    checkOverrides(ConsentHAService.class);
-    checkOverrides(CompleteEpochFile.class);
-    checkOverrides(FencingReplicasManager.class);
-    checkOverrides(GuardedHAClient.class);
-    PrivateFields.checkLateMembers();
+    Linkage.check();
+    PrivateFields.checkAll();
   }
 
-  /** If a release had changed the signature of a method, the broker would call its own method without any error. */
-  private static void checkOverrides(Class<?> subclass) {
-    for (Method method : subclass.getDeclaredMethods()) {
-      if (Modifier.isPublic(method.getModifiers()) && !hasMethod(subclass.getSuperclass(), method)) {
-        throw unfitRelease(subclass.getSuperclass().getSimpleName() + "." + method.getName() + " has changed");
-      }
-    }
-  }
-
-  private static boolean hasMethod(Class<?> owner, Method method) {
-    try {
-      return owner.getMethod(method.getName(), method.getParameterTypes()).getReturnType() == method.getReturnType();
-    } catch (NoSuchMethodException missing) {
-      return false;
-    }
+  /** The setting names one release, so that it does not also accept the next upgrade. */
+  static void checkRelease(BrokerController broker) {
+    String accepted = broker.getConfiguration().getAllConfigs().getProperty(ACCEPT_RELEASE, "").trim();
+    if (isTestedRelease() || accepted.equals(release())) return;
+    throw refusal("is tested on RocketMQ " + RELEASES_TEXT + ", and not on " + release() + ". Qualify that release with pollux's "
+        + "deploy/qualify-rocketmq.sh, and then set " + ACCEPT_RELEASE + "=" + release() + " in broker.conf.");
   }
 
   static void checkSettings(BrokerController broker, Class<?> plugIn) {
@@ -95,7 +89,7 @@ final class Requirements {
   }
 
   /** The broker's release, such as {@code 5.5.0}. */
-  private static String release() {
+  static String release() {
     return MQVersion.getVersionDesc(MQVersion.CURRENT_VERSION).replaceFirst("^V", "").replace('_', '.');
   }
 }

@@ -16,6 +16,7 @@ final class StatusReport {
   private final BrokerStore store;
   private final OwnFault fault;
   private final ReadCheck readCheck;
+  private final String untestedRelease = Requirements.isTestedRelease() ? null : Requirements.release();
 
   StatusReport(ConsentHAService replication, BrokerStore store, OwnFault fault, ReadCheck readCheck) {
     this.replication = replication;
@@ -35,6 +36,7 @@ final class StatusReport {
 
   void addToHeartbeat(RemotingCommand heartbeat) {
     heartbeat.addExtField("polluxRevision", REVISION);
+    if (untestedRelease != null) heartbeat.addExtField("polluxUntestedRelease", untestedRelease);
     addFault(heartbeat);
     roundConfirmOffset(heartbeat);
     Following following = replication.following();
