@@ -44,7 +44,7 @@ A broker's IDC is not in its file. Start the broker with \`-Drocketmq.zone=IDC\`
 - the brokers that it could not read within 7 s, or whose users the nodes' account may not list.
 
 Brokers do not copy users from each other, so a new master refuses a user that was created only at the old one. The plans of
-drills, evacuations, returns and \`pollux broker-set elect\` warn of that too. Passwords are compared by their digests, and are neither
+drills, evacuations, returns and \`pollux broker-set elect\` warn of that too, and so does [a standing alert](../guides/rocketmq-failover.md#a-slave-that-is-not-ready). Passwords are compared by their digests, and are neither
 kept nor shown. Users of ACL 1.0 are not compared. Rights are compared as they are written, so \`Topic:*\` does not cover \`Topic:orders\`.
 
 \`doctor\` counts the addresses in \`namesrvAddr\` and \`controllerAddr\`, because a broker may know the nodes under other names. It sees the values that a

@@ -44,6 +44,8 @@ const policyOutlookSchema = z.object({
   state: z.enum(['met', 'degraded', 'blocked']),
   waitCount: countSchema.nullable(),
   detail: z.string(),
+  /** True if the outcome depends on a setting that pollux has not read. `state` is then the worse case. */
+  isUnknown: z.boolean().optional(),
 });
 
 const drillPlanRowSchema = z.object({

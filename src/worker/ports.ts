@@ -22,6 +22,7 @@ import type { SetTraits } from '../core/topics/broker-settings.ts';
 import type { ClientQuery, SampledClients } from '../core/topics/clients.ts';
 import type { Closing } from '../core/topics/closings.ts';
 import type { Declaration } from '../core/topics/consumer-groups.ts';
+import type { SetToCompare } from '../core/topics/readiness.ts';
 import type { SampledHolder } from '../core/topics/readings.ts';
 import type { Job, JobFinding } from '../core/topics/samples.ts';
 import type { PackedSetTask } from '../core/topics/tasks.ts';
@@ -92,6 +93,8 @@ export type NodeCalls = Omit<HostCalls, 'setTask'> &
      * transaction checks.
      */
     controlledBrokers(): readonly ControlledBroker[];
+    /** The sets of several brokers whose masters the tier elects. The list is empty while the tier cannot record their gaps. */
+    setsToCompare(): readonly SetToCompare[];
     registeredBrokers(): readonly Pick<Registration, 'cluster' | 'name' | 'address'>[];
     /** The changes of the state since the update with this serial. */
     mirror(known: number): MirrorUpdate;

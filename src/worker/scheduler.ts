@@ -26,6 +26,7 @@ import { SetMoveSteps } from './moves/set-move-steps.ts';
 import { Notifier } from './notifications/notifier.ts';
 import { StandbyNotifier } from './notifications/standby.ts';
 import { Provisioning } from './provisioning.ts';
+import { ReadinessWatch } from './readiness-watch.ts';
 import { Reporter } from './report/reporter.ts';
 import { ResendWatch } from './resend-watch.ts';
 import { SampleChecks } from './sampling/checks.ts';
@@ -115,6 +116,7 @@ export class Scheduler {
       this.changes,
       new StalledChanges(ports.node, this.changes, ports.applications),
       new BrokerSetGovernance(ports),
+      new ReadinessWatch(ports),
       this.setMoveSteps,
       provisioning,
       closings,

@@ -56,6 +56,7 @@ groups:
           (min by (job, broker_set) (pollux_broker_set_mastered and on (job, instance) pollux_node_current == 1)
           or min by (job, broker_set) (pollux_broker_set_mastered)) == 0
           unless on (job, broker_set) pollux_alert_lost_idc{severity="critical"}
+          unless on (job, broker_set) pollux_alert{name="writePermissionWiped"}
         for: 1m
         labels: { severity: critical }
         annotations:

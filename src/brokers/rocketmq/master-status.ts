@@ -30,7 +30,9 @@ function slowShareOf(histogram: string): number | null {
   return all === 0 ? null : slow / all;
 }
 
-async function readRuntimeInfo(master: AdminConnection): Promise<Pick<Runtime, 'usage' | 'timerLagMs'>> {
+export async function readRuntimeInfo(
+  master: AdminConnection,
+): Promise<Pick<Runtime, 'usage' | 'timerLagMs'>> {
   const info = await master.read(runtimeInfoSchema, { code: ADMIN_REQUEST.getRuntimeInfo });
   if (!info.ok) return { usage: null, timerLagMs: 0 };
   const { commitLogDiskRatio = '', putMessageDistributeTime = '', timerReadBehind } = info.value.table;

@@ -166,7 +166,7 @@ const backlogList: Subcommand = (register) =>
     async (invocation, { positionals: [topic], options: { consumerGroup } }) => {
       const answer = orFail(await askForBacklogs(invocation, { topic, consumerGroup }));
       const { backlogs } = answer;
-      const nothing = `found no queues ${consumerGroup === undefined ? 'on managed Redis groups or RocketMQ' : `that ${consumerGroup} reads`} in the cluster '${invocation.cluster}'`;
+      const nothing = `found no queues ${consumerGroup === undefined ? 'on managed Redis groups or RocketMQ' : `that ${consumerGroup} reads`}${invocation.isClusterNamed ? ` in the cluster '${invocation.cluster}'` : ''}`;
       return doneAsFarAsRead(
         answer,
         backlogs.length === 0 ? nothing : backlogText(invocation.paint, backlogs),

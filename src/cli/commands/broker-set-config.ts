@@ -8,6 +8,7 @@ import {
   canFailOver,
   dropsSlaves,
   fitsPlugIn,
+  isNewerThanTested,
   parseRelease,
   RECOMMENDED_RELEASE,
   type ReleaseNumber,
@@ -75,6 +76,14 @@ function notesOn({ release, hasPlugIn }: SetUp): string[] {
   ];
 }
 
+/** Nobody must get this line without deciding for it, so it is never among the printed settings. */
+function untestedNotes({ release, hasPlugIn }: SetUp): string[] {
+  if (!hasPlugIn || !isNewerThanTested(release)) return [];
+  return [
+    `The plug-in is not tested on this release, so the broker starts only with polluxAcceptRelease=${releaseText(release)}. Qualify the release first.`,
+  ];
+}
+
 const lineOf = (name: string, value: string | null): string =>
   value === null
     ? `# ${name}= needs the addresses of all nodes; --name-servers fills them in.`
@@ -86,6 +95,8 @@ function printLines(setUp: SetUp, layout: Layout): Outcome {
   const notes = [
     `For ${setUpText(setUp, layout)}.`,
     ...notesOn(setUp),
+    ...untestedNotes(setUp),
+    'If the broker has other store plug-ins, add them to messageStorePlugIn again.',
     `Start each broker with its IDC, such as -Drocketmq.zone=${idc}, unless the nodes' addressRanges cover it.`,
   ];
   // The empty line keeps these lines apart from the last one of a file that does not end with a line break.
@@ -108,7 +119,7 @@ async function check(paint: Paint, path: string, setUp: SetUp, layout: Layout): 
   const findings = checkFile(bytes, setUp);
   const notes = [
     `Checked for ${setUpText(setUp, layout)}.`,
-    ...(setUp.hasPlugIn ? [] : notesOn(setUp)),
+    ...(setUp.hasPlugIn ? untestedNotes(setUp) : notesOn(setUp)),
     ...(typeof setUp.nodes === 'number'
       ? [`Without --name-servers, any ${setUp.nodes} addresses count as those of the nodes.`]
       : []),

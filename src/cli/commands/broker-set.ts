@@ -27,7 +27,9 @@ const masterText = (paint: Paint, { from, to }: BrokerSetRecordAnswer): string =
 const reasonText = (paint: Paint, { reason, unsafe }: BrokerSetRecordAnswer): string =>
   unsafe ? paint.warning(`${reason}, unsafe`) : reason;
 
-function lossText({ loss, predictedLossBytes, tailBytes, steps }: BrokerSetRecordAnswer): string {
+function lossText({ loss, predictedLossBytes, tailBytes, steps, to }: BrokerSetRecordAnswer): string {
+  // Only an election can lose messages, and the record of the next one says whether it has.
+  if (to === null) return '-';
   const found = lossStepOf(steps);
   if (found !== undefined)
     return `unknown (messages were ${found.step === MESSAGES_LOST ? 'lost' : 'unreadable'})`;

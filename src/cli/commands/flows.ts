@@ -232,8 +232,10 @@ async function show(invocation: Invocation, topic: string | undefined, options: 
   const { client, cluster, paint } = invocation;
   const { consumerGroup, rates, application, owner, businessLine } = options;
   const query = { cluster, topic, application, owner, businessLine, limit: options.limit?.toString() };
+  // Without --cluster, the answer also covers RocketMQ's clusters, whatever their names are.
+  const ofCluster = invocation.isClusterNamed ? ` of the cluster '${cluster}'` : '';
   const nothing = (what: string): string =>
-    `no sample of the cluster '${cluster}' shows such a ${what}; a new one appears within half a minute`;
+    `no sample${ofCluster} shows such a ${what}; a new one appears within half a minute`;
   if (options.details && (topic === undefined || consumerGroup === undefined))
     return failed('usage', '--details needs a topic and --consumer-group');
   if (rates) {

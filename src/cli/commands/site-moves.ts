@@ -37,7 +37,8 @@ type Outlook = NonNullable<DrillPlanAnswer['rows'][number]['move']>['after'];
 export const drillName = ({ kind, idc }: Pick<DrillSummary, 'kind' | 'idc'>): string =>
   kind === 'return' ? `return to ${idc}` : `${kind} of ${idc}`;
 
-function paintedOutlook(paint: Paint, { state, waitCount }: Outlook): string {
+function paintedOutlook(paint: Paint, { state, waitCount, isUnknown }: Outlook): string {
+  if (isUnknown === true) return paint.warning('unknown');
   switch (state) {
     case 'met':
       return paint.good(`met, wait ${waitCount}`);

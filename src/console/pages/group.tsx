@@ -44,7 +44,16 @@ import { Acknowledge, MoveMaster, ResumeAutomatic, StopAutomatic } from '../part
 import { IdcHeadings, Lane, Legend, Mark } from '../parts/group-table.tsx';
 import { storyOfElection, storyOfRecord } from '../story.ts';
 import { useAnswer, useGroups } from '../tier/hooks.ts';
-import { capitalized, errorText, offsetText, rateText, spaced, spanText, UNKNOWN } from '../words.ts';
+import {
+  bytesText,
+  capitalized,
+  errorText,
+  offsetText,
+  rateText,
+  spaced,
+  spanText,
+  UNKNOWN,
+} from '../words.ts';
 import { Alert } from './alerts.tsx';
 import { ExternalCluster } from './external-cluster.tsx';
 import { StoryList } from './failovers.tsx';
@@ -93,16 +102,14 @@ function IfLost({ group, server }: OfGroup & { readonly server: PulseServer }) {
 
 /**
  * The table of a group's servers, with a bar for each offset. `floor` is the highest offset known to be acknowledged.
- * The bars' scale runs from the lowest to the highest of these values, with a margin at its left.
+ * A bar's length is the server's share of the highest of these values, so a slave in sync has a full bar.
  */
 function Servers({ group, floor }: OfGroup & { readonly floor: string | null }) {
   const known = [floor, ...group.servers.map(({ offset }) => offset)].flatMap((one) =>
     one === null ? [] : [Number(one)],
   );
-  const lowest = Math.min(...known);
   const highest = Math.max(...known);
-  const shareOf = (offset: string): string =>
-    percent(highest === lowest ? 1 : 0.15 + (0.85 * (Number(offset) - lowest)) / (highest - lowest));
+  const shareOf = (offset: string): string => percent(highest === 0 ? 1 : Number(offset) / highest);
   return (
     <>
       <Table
@@ -126,7 +133,12 @@ function Servers({ group, floor }: OfGroup & { readonly floor: string | null }) 
               {server.offset !== null && <span style={{ width: shareOf(server.offset) }} />}
               {floor !== null && <i style={{ left: shareOf(floor) }} />}
             </span>,
-            offsetText(server.offset),
+            <>
+              {offsetText(server.offset)}
+              {server.offset !== null && Number(server.offset) < highest && (
+                <span class="muted small block">{bytesText(highest - Number(server.offset))} behind</span>
+              )}
+            </>,
             group.steering === 'managed' && shapeOf(server) !== 'gone' ? (
               <IfLost group={group} server={server} />
             ) : (
@@ -193,7 +205,7 @@ function settingsOf(detail: Detail): (readonly [string, ComponentChildren])[] {
     ['Policy', own.policy],
     [
       'With too few slaves',
-      own.onShortage === 'block' ? 'Writes are blocked' : 'Writes wait for fewer slaves',
+      own.onShortage === 'block' ? 'Writes are blocked' : 'Writes go on with fewer copies',
     ],
     ['Suspected after', `${spanText(own.detectionMs)} of silence`],
     ['Automatic failover', own.automaticStopped ? <State tone="warning">Stopped</State> : 'On'],

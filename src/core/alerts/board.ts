@@ -176,6 +176,11 @@ export class AlertBoard {
       this.raise(name, subject, message, now, backlogCause);
   }
 
+  /** Whether the alert is the previous leader's, and this leader has not raised it itself. */
+  isInherited(name: AlertName, subject: AlertSubject): boolean {
+    return (this.#slotsOf(subject)?.get(name)?.inheritedUntilMs ?? null) !== null;
+  }
+
   /** Sets `causedBy` of all raised alerts, and of those that are raised until the next call. */
   attribute(causeOf: (alert: Alert) => string | undefined): void {
     this.#causeOf = causeOf;

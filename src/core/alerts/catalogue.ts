@@ -346,7 +346,8 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['brokerSet'],
     meaning: 'An operator has wiped the write permission of the broker set',
-    remedy: 'When the maintenance is over, restore the permission with `mqadmin addWritePerm`.',
+    remedy:
+      'When the maintenance is over, restore the permission with `mqadmin addWritePerm`. Until then, the loss of its master pages nobody.',
     page: 'guides/rocketmq-topics.md',
   },
   secondController: {
@@ -363,7 +364,7 @@ export const ALERTS = {
     subjects: ['brokerSet'],
     meaning: "A slave is kept out of its set, because its log may differ from the master's",
     remedy:
-      'Wait if the alert says that the broker repairs itself; otherwise start that broker with an empty log. To do so, stop it, move everything but `brokerIdentity` out of its store directory, and start it again.',
+      'Wait if the alert says that the broker repairs itself; otherwise start that broker with an empty log. To do so, stop it, move everything but `brokerIdentity` out of its store directory, start it again, and copy the ACL users to it.',
     page: 'guides/rocketmq-failover.md#brokers-that-are-not-elected',
   },
   brokerUnfit: {
@@ -373,6 +374,24 @@ export const ALERTS = {
       'A running broker cannot be elected, because it reports a full disk or another fault of its store, or has not caught up with its master for a minute',
     remedy: 'Repair the cause that the alert names. Until then, the set has one broker less to fail over to.',
     page: 'guides/rocketmq-failover.md#brokers-that-are-not-elected',
+  },
+  successorUnready: {
+    severity: 'warning',
+    subjects: ['brokerSet'],
+    meaning:
+      'A slave is not ready to be the master: it lacks ACL users, topics, consumer groups or the plug-in, or its disk is nearly full',
+    remedy:
+      'Repair the slave as the alert says. Until then it is elected last, and a failover to it can turn applications away.',
+    page: 'guides/rocketmq-failover.md#a-slave-that-is-not-ready',
+  },
+  clientsLockedOut: {
+    severity: 'critical',
+    impact: 'Clients can neither send nor consume',
+    subjects: ['brokerSet'],
+    meaning: 'The master lacks ACL users or rights that its predecessor had',
+    remedy:
+      'Copy the users and their rights to the master with the commands in the alert, or move the master to a broker that has them.',
+    page: 'guides/rocketmq-failover.md#a-slave-that-is-not-ready',
   },
   messagesUnreadable: {
     severity: 'critical',
@@ -408,6 +427,15 @@ export const ALERTS = {
     remedy:
       'Replace the jar `pollux-rocketmq-broker` on the brokers that the alert names. Restart them one at a time, and move the master before you restart it.',
     page: 'guides/rocketmq-plug-in.md',
+  },
+  releaseUntested: {
+    severity: 'notice',
+    subjects: ['brokerSet'],
+    meaning:
+      'The plug-in runs on a release of RocketMQ that pollux has not tested, because an operator has accepted it',
+    remedy:
+      'Install a jar that is made for that release once there is one, and remove `polluxAcceptRelease`.',
+    page: 'guides/rocketmq-plug-in.md#a-newer-release',
   },
   knownFault: {
     severity: 'notice',
@@ -725,11 +753,11 @@ export const ALERTS = {
     recheckMs: SAMPLING_MS,
   },
   brokerSetNotSampled: {
-    severity: 'notice',
+    severity: 'warning',
     subjects: ['brokerSet'],
     meaning: 'No node can read the consumers and backlogs of the broker set',
     remedy:
-      "Fix the cause that the alert names, often a permission that the nodes' account lacks. Until then, pollux cannot notice a queue that no consumer reads.",
+      "Fix the cause that the alert names, often a permission that the nodes' account lacks. Until then, owners get no backlog alerts, and pollux cannot notice a queue that no consumer reads.",
     page: 'guides/backlogs.md#the-sampler',
     recheckMs: SAMPLING_MS,
   },

@@ -16,19 +16,33 @@ export type AclUser = {
 
 export type Acl =
   | { readonly kind: 'off' }
-  /** The broker has ACL, but its users are unknown. `why` is a whole sentence. */
-  | { readonly kind: 'unread'; readonly why: string }
+  /** The broker has ACL, but its users are unknown. `why` is a whole sentence. `isRefused`: the nodes' account may not list them. */
+  | { readonly kind: 'unread'; readonly why: string; readonly isRefused?: boolean }
   | { readonly kind: 'read'; readonly users: ReadonlyMap<string, AclUser> };
 
-const LOCKOUTS = {
-  missing: (users: string) => `lacks ${users}`,
-  disabled: (users: string) => `has disabled ${users}`,
-  otherPassword: (users: string) => `has another password for ${users}`,
-  fewerRights: (users: string) => `lacks rights of ${users}`,
-} as const;
+/** `unchecked`: the broker refuses the nodes, so its users cannot be listed. */
+export const LOCKOUT_CAUSES = ['missing', 'disabled', 'otherPassword', 'fewerRights', 'unchecked'] as const;
+
+const LOCKOUTS: Readonly<Record<Lockout['cause'], (users: string) => string>> = {
+  missing: (users) => `lacks ${users}`,
+  disabled: (users) => `has disabled ${users}`,
+  otherPassword: (users) => `has another password for ${users}`,
+  fewerRights: (users) => `lacks rights of ${users}`,
+  unchecked: (users) => `may lack ${users}`,
+};
 
 /** A user who can work at one broker, and cannot do the same at another. */
-export type Lockout = { readonly user: string; readonly cause: keyof typeof LOCKOUTS };
+export type Lockout = { readonly user: string; readonly cause: (typeof LOCKOUT_CAUSES)[number] };
+
+/** Whether the broker lets this user do anything. */
+export const canWork = ({ isEnabled, isSuper, rights }: AclUser): boolean =>
+  isEnabled && (isSuper || rights === null || rights.allowed.size > 0);
+
+const textOfUser = ({ rights, ...fields }: AclUser): string =>
+  JSON.stringify([fields, [...(rights?.allowed ?? [])].sort(), [...(rights?.denied ?? [])].sort()]);
+
+export const isSameUser = (one: AclUser | undefined, other: AclUser): boolean =>
+  one !== undefined && textOfUser(one) === textOfUser(other);
 
 function losesRights(here: AclUser, there: AclUser): boolean {
   const { rights: had } = here;

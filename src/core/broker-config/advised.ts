@@ -50,8 +50,10 @@ export const itemsOf = (value: string, separator: ';' | ','): string[] =>
 
 export const namesPlugIn = (value: string): boolean => itemsOf(value, ',').includes(PLUG_IN_CLASS);
 
-const otherPlugIns = (value: string): string[] =>
-  itemsOf(value, ',').filter((name) => name !== PLUG_IN_CLASS);
+/** pollux has only one store plug-in, so any similar name is a misspelling, with which the broker does not start. */
+const meansPlugIn = (name: string): boolean => /pollux|lossless/i.test(name);
+
+const otherPlugIns = (value: string): string[] => itemsOf(value, ',').filter((name) => !meansPlugIn(name));
 
 const WITH_PLUG_IN = { text: 'with the plug-in', holds: ({ hasPlugIn }: SetUp) => hasPlugIn };
 
@@ -123,7 +125,7 @@ const REPLICATION: readonly Advice[] = [
     value: PLUG_IN_CLASS,
     also: {
       text: 'other plug-ins after a comma',
-      holds: (value) => itemsOf(value, ',')[0] === PLUG_IN_CLASS,
+      holds: (value) => itemsOf(value, ',').join() === [PLUG_IN_CLASS, ...otherPlugIns(value)].join(),
     },
     correct: (value) => [PLUG_IN_CLASS, ...otherPlugIns(value)].join(','),
     level: 'problem',
@@ -133,9 +135,8 @@ const REPLICATION: readonly Advice[] = [
     name: 'messageStorePlugIn',
     fallback: '',
     value: '',
-    also: { text: 'other plug-ins', holds: (value) => !namesPlugIn(value) },
+    also: { text: 'other plug-ins', holds: (value) => !itemsOf(value, ',').some(meansPlugIn) },
     correct: (value) => otherPlugIns(value).join(','),
-    use: 'unprinted',
     level: 'problem',
     cost: "A broker that names pollux's plug-in does not start without its jar, or on a release that the plug-in refuses.",
   },

@@ -19,7 +19,10 @@ export const canFailOver = (release: ReleaseNumber): boolean => release >= 511 &
 
 /** The plug-in's class `Requirements` refuses all other releases. */
 export const fitsPlugIn = (release: ReleaseNumber): boolean =>
-  release >= 514 && release < 560 && release !== 532 && release !== 533;
+  release >= 514 && release !== 532 && release !== 533;
+
+/** The plug-in runs on such a release only if the broker's setting `polluxAcceptRelease` names it. */
+export const isNewerThanTested = (release: ReleaseNumber): boolean => release >= 560;
 
 /** Whether a master without the plug-in drops a slave whose connection closes, without its controller's consent. */
 export const dropsSlaves = (release: ReleaseNumber): boolean => release >= 540;

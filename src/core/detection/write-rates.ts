@@ -2,11 +2,11 @@
  * Measures each group's write rate from the offsets in its master's probes or heartbeats. Every node measures for
  * itself. A node without a route to a Redis server uses the observations of other nodes. Nothing here is replicated.
  */
-import type { GroupKey, SiteName } from '../primitives/identifiers.ts';
+import { type GroupKey, groupKey, type SiteName } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
 import { masterOf } from '../state/queries.ts';
-import { masterBrokerOf } from '../state/rocketmq/broker-set-queries.ts';
+import { idcOfSet, masterBrokerOf } from '../state/rocketmq/broker-set-queries.ts';
 import type { MetadataState } from '../state/state.ts';
 
 /** An offset, and when it was seen by the monotonic clock of this node. */
@@ -118,7 +118,7 @@ export class WriteRates {
   }
 }
 
-/** The masters of groups and of RocketMQ broker sets, each with its IDC, or null if that is unknown. */
+/** The masters of groups, and of RocketMQ broker sets with elected or fixed roles, each with its IDC, or null if that is unknown. */
 export function* mastersOf(state: MetadataState): Generator<readonly [GroupKey, SiteName | null]> {
   for (const group of state.groups.values()) {
     const master = masterOf(group);
@@ -128,6 +128,9 @@ export function* mastersOf(state: MetadataState): Generator<readonly [GroupKey, 
     const master = masterBrokerOf(set);
     if (master !== null) yield [set.key, master.site];
   }
+  for (const { cluster, name, addresses } of state.namedSets.values())
+    if (!state.brokerSets.has(name) && addresses.has(0))
+      yield [groupKey(cluster, name), idcOfSet(state, name)];
 }
 
 export type IdcTraffic = {

@@ -100,6 +100,8 @@ const plugInReportSchema = z.object({
   fault: brokerFaultSchema.optional(),
   /** The plug-in names no revision, so it is that of version 0.5.0. */
   isOutdated: z.literal(true).optional(),
+  /** The broker's release, if the plug-in is not tested on it and runs because an operator has accepted it. */
+  untestedRelease: z.string().optional(),
   /** On a slave: the time since it last copied its master's consumer offsets. */
   offsetsAgeMs: millisecondsSchema.optional(),
   /** On a master: for how long a message that it has confirmed has been unreadable. */

@@ -161,6 +161,8 @@ export type PolicyOutlook = {
   /** Acknowledgements that a producer would wait for; null while nothing can be acknowledged. */
   readonly waitCount: number | null;
   readonly detail: string;
+  /** Set if the outcome depends on a setting that pollux has not read. `state` is then the worse case. */
+  readonly isUnknown?: true;
 };
 
 type Place = { readonly replica: ReplicaId; readonly site: SiteName };

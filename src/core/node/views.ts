@@ -45,7 +45,7 @@ function brokerView(figures: GroupFigures, { health }: ServerFigures): ServerVie
     name: health.group,
     address: health.address,
   });
-  const { heartbeat = null, priority = null, objection } = rows[0] ?? {};
+  const { heartbeat = null, priority = null, objection, gaps } = rows[0] ?? {};
   return {
     ...seenAs(health),
     reachedBy: rows.map(({ observer }) => observer),
@@ -53,6 +53,7 @@ function brokerView(figures: GroupFigures, { health }: ServerFigures): ServerVie
     heartbeat: heartbeat === null ? null : { ...heartbeat, priority },
     periods: periodsOfRows(rows),
     objection,
+    gaps,
   };
 }
 

@@ -240,6 +240,9 @@ export const LIMITS = {
   /** Per broker set: recently changed topics that are remembered, and topics that the alert `topicsLeftOut` names. */
   rewritesPerSet: 16,
   leftOutTopicsNamed: 5,
+  /** How many of the ACL users, and of the topics or consumer groups, that a broker lacks are recorded by name. */
+  lockoutsPerBroker: 32,
+  lackedNamesPerBroker: 5,
   /** Distinct queue configurations (counts and permission) that are interned, over all broker sets. */
   queueKinds: 8_192,
   /** RocketMQ topics with their own nearness rule, which says whether clients stay within their IDC. */

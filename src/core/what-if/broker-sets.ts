@@ -10,9 +10,10 @@ import { DEFAULT_HEARTBEAT_MS, DEFAULT_ROLE_POLL_MS, detectionTimeMs } from '../
 import { closedIdcs, cooldownLeftMs } from '../failover/rocketmq/records.ts';
 import { authorOf, lifting } from '../leader/brakes.ts';
 import { type CommandOptions, commandLine } from '../primitives/command-line.ts';
-import { stopOfBrokerSet } from '../state/rocketmq/broker-set-queries.ts';
+import { allHavePlugIn, stopOfBrokerSet } from '../state/rocketmq/broker-set-queries.ts';
 import type { BrokerSet, Broker as StoredBroker } from '../state/rocketmq/broker-set-state.ts';
 import { LOSS_RISKS, predictWrites, withElected } from '../state/rocketmq/predictions.ts';
+import { findingsText, unreadinessOf } from '../state/rocketmq/readiness.ts';
 import type { AutomaticStop } from '../state/state.ts';
 import { type Aftermath, isGone, type ServerFate } from './aftermath.ts';
 import {
@@ -22,6 +23,7 @@ import {
   NO_MAJORITY,
   type Outlook,
   outlook,
+  takesWrites,
   UNKNOWN_LOSS,
   untouched,
   worstOf,
@@ -139,6 +141,7 @@ const asAsked = (set: BrokerSet, { id, server }: Broker): AskedBroker => ({
   site: server.site,
   priority: server.heartbeat?.priority ?? Number.MAX_SAFE_INTEGER,
   serves: true,
+  gaps: server.gaps,
   answer: {
     kind: 'answered',
     answerMs: 0,
@@ -224,7 +227,25 @@ function replace(scene: Scene, leader: NodeView, death: DeathKind): Outlook {
     condition: `${successor.server.id} is elected`,
     outlook: elect(scene, successor, left, death),
   });
-  return withLoss(scene, worstOf(courseOf(next), open.filter((one) => one !== next).map(courseOf)));
+  // Only where all brokers have the plug-in does a ready member also win against a longer log.
+  const isPassedOver = ({ server }: Broker): boolean =>
+    allHavePlugIn(set) && unreadinessOf(server.gaps ?? []) > unreadinessOf(next.server.gaps ?? []);
+  const rivals = open.filter((one) => one !== next && !isPassedOver(one));
+  return withLoss(scene, worstOf(courseOf(next), rivals.map(courseOf)));
+}
+
+/** One sentence for each broker that is not ready to be the master, each with a space before it. */
+const gapsText = (brokers: readonly Broker[]): string =>
+  brokers
+    .flatMap(({ server: { id, gaps } }) => (gaps === undefined ? [] : ` ${id} ${findingsText(gaps)}.`))
+    .join('');
+
+/** A master that refuses the applications is an outage for them, although the set has failed over. */
+function withLockout({ server }: Broker, elected: Outlook): Outlook {
+  const gap = server.gaps?.find(({ kind }) => kind === 'users' || kind === 'acl');
+  if (gap === undefined || !takesWrites(elected.outcome)) return elected;
+  const detail = `${server.id} is elected, but ${findingsText(server.gaps ?? [])}, so it refuses those clients. ${gap.remedy}`;
+  return outlook('blocked', 'clientsLockedOut', detail, { nextMaster: server, loss: elected.loss });
 }
 
 /** The outlook if `next` is elected, and the other brokers of `left` follow it. */
@@ -247,7 +268,7 @@ function elect(scene: Scene, next: Broker, left: readonly Broker[], death: Death
   const how = scene.isUnaskable
     ? ' The nodes cannot ask its brokers, so each broker learns its role only at its next poll.'
     : '';
-  const detail = `${who}${objectionsText(left)}${how}${when}`;
+  const detail = `${who}${objectionsText(left)}${gapsText(left)}${how}${when}`;
   const elected = outlook('failsOver', isCooling ? 'coolingDown' : 'masterLost', detail, {
     command: isCooling ? electing(set, { to: next.id }) : null,
     nextMaster: next.server,
@@ -257,7 +278,7 @@ function elect(scene: Scene, next: Broker, left: readonly Broker[], death: Death
       (scene.isUnaskable ? untoldMs(next) : 0),
     loss: isUnclean ? UNKNOWN_LOSS : NO_LOSS,
   });
-  return withMembers(withElected(set, next), next, members, elected);
+  return withLockout(next, withMembers(withElected(set, next), next, members, elected));
 }
 
 /** How long messages wait until the sync state set has dropped these members. */

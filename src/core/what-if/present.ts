@@ -5,6 +5,7 @@ import type { BrokerPeriods } from '../leader/messages.ts';
 import type { ClusterName, GroupKey, GroupName, NodeName, SiteName } from '../primitives/identifiers.ts';
 import type { BrokerSet } from '../state/rocketmq/broker-set-state.ts';
 import type { LossRisk } from '../state/rocketmq/predictions.ts';
+import type { ReadinessGap } from '../state/rocketmq/readiness.ts';
 import type { BrokerGroup, MetadataState } from '../state/state.ts';
 
 export type Timing = { readonly electionTimeoutMs: number; readonly probeIntervalMs: number };
@@ -78,6 +79,8 @@ export type ServerView = {
   readonly periods?: BrokerPeriods | null;
   /** Why this RocketMQ broker cannot be elected, as a clause that begins with "it". */
   readonly objection?: string | undefined;
+  /** What this RocketMQ broker would lack as the master. */
+  readonly gaps?: readonly ReadinessGap[] | undefined;
 };
 
 type Seen = {

@@ -13,6 +13,8 @@ import { inSlices, mapInSteps } from '../../platform/turns.ts';
 import type { Caller, HttpListenerPorts } from '../endpoint.ts';
 import type { SetMove } from './plan-warnings.ts';
 
+const GAPS_SHOWN = 10;
+
 const labelOf = ({ name }: BrokerSet, { id, address }: Broker): string =>
   `broker ${id} of ${name} (${address})`;
 
@@ -58,7 +60,7 @@ export async function checkBrokerConfigs(
 }
 
 /** Warns of the ACL users whom these moves would lock out, and of the sets whose users cannot be compared. */
-export async function lockoutWarnings(
+async function lockoutWarnings(
   { governance }: HttpListenerPorts,
   caller: Caller | null,
   moves: readonly SetMove[],
@@ -78,4 +80,31 @@ export async function lockoutWarnings(
   return warnings.ok
     ? warnings.value
     : [`The ACL users of the brokers were not compared. ${warnings.refusal.message}`];
+}
+
+/** The recorded gaps of the successors. Users are left to {@link lockoutWarnings}, which is newer, unless it has no master to compare with. */
+function gapWarnings({ nodeApi }: HttpListenerPorts, moves: readonly SetMove[]): string[] {
+  const warnings = moves.flatMap(({ set, to }) => {
+    if (to === undefined || to.id === set.master) return [];
+    const [evidence] = nodeApi.brokerEvidence([
+      { cluster: set.cluster, name: set.name, address: to.address },
+    ]);
+    const gaps = (evidence?.gaps ?? []).filter(
+      ({ kind }) => set.master === null || (kind !== 'users' && kind !== 'acl'),
+    );
+    return gaps.map(({ finding, remedy }) => `The new master, ${labelOf(set, to)}, ${finding}. ${remedy}`);
+  });
+  const leftOff = warnings.length - GAPS_SHOWN;
+  return leftOff > 0
+    ? [...warnings.slice(0, GAPS_SHOWN), `'pollux alerts' has ${leftOff} more of these findings.`]
+    : warnings;
+}
+
+/** Warns of what the new masters of these moves lack to serve the present masters' clients. */
+export async function successorWarnings(
+  ports: HttpListenerPorts,
+  caller: Caller | null,
+  moves: readonly SetMove[],
+): Promise<string[]> {
+  return [...(await lockoutWarnings(ports, caller, moves)), ...gapWarnings(ports, moves)];
 }

@@ -28,7 +28,7 @@ import type { MetadataState } from '../../core/state/state.ts';
 import { inSlices, mapInSteps } from '../../platform/turns.ts';
 import { propose, serve, serveBody, unexpectedReply, withFieldNamed } from '../endpoint.ts';
 import { alertAnswer } from './alerts.ts';
-import { lockoutWarnings } from './broker-configs.ts';
+import { successorWarnings } from './broker-configs.ts';
 import { brokerSetProtection } from './broker-set-protection.ts';
 import { brokerSetWarnings } from './plan-warnings.ts';
 
@@ -401,7 +401,7 @@ export const brokerSetElectPlan = serve(
       ...(objection === undefined
         ? []
         : [`Broker ${to.id} is elected only with --unsafe, because ${objection}.`]),
-      ...(await lockoutWarnings(ports, caller, moves)),
+      ...(await successorWarnings(ports, caller, moves)),
       ...brokerSetWarnings(state, moves),
     ];
     const isInSync = set.syncStateSet.includes(to.id) && objection === undefined;

@@ -20,10 +20,18 @@ export function warningOf(rows: readonly Pick<DrillPlanRow, 'group'>[], what: st
 /** Warns of the groups and broker sets that need the evacuated IDC for their writes, with the reason of the first. */
 export function switchOffWarnings(rows: readonly DrillPlanRow[]): string[] {
   const blocked = rows.filter(({ move }) => move?.withoutOldIdc?.state === 'blocked');
-  const [first] = blocked;
-  return warningOf(blocked, 'These groups acknowledge no writes if the evacuated IDC is switched off').map(
-    (warning) => `${warning} In ${first?.group}, ${first?.move?.withoutOldIdc?.detail}.`,
-  );
+  const warningAbout = (what: string, concerned: readonly DrillPlanRow[]): string[] =>
+    warningOf(concerned, `${what} if the evacuated IDC is switched off`).map(
+      (warning) => `${warning} In ${concerned[0]?.group}, ${concerned[0]?.move?.withoutOldIdc?.detail}.`,
+    );
+  const isUnknown = ({ move }: DrillPlanRow): boolean => move?.withoutOldIdc?.isUnknown === true;
+  return [
+    ...warningAbout(
+      'These groups acknowledge no writes',
+      blocked.filter((row) => !isUnknown(row)),
+    ),
+    ...warningAbout('It is unknown whether these groups acknowledge writes', blocked.filter(isUnknown)),
+  ];
 }
 
 /** The move of a RocketMQ master. `to` is undefined if the set cannot be moved now. */

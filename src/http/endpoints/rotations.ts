@@ -32,7 +32,7 @@ import {
   serveBody,
   unexpectedReply,
 } from '../endpoint.ts';
-import { lockoutWarnings } from './broker-configs.ts';
+import { successorWarnings } from './broker-configs.ts';
 import { brokerSetWarnings, setMovesOf, switchOffWarnings, warningOf } from './plan-warnings.ts';
 import { reportOf, reportSummaryView, termsView } from './report-views.ts';
 import { termsOf } from './schedules.ts';
@@ -127,7 +127,7 @@ async function planRotation(
   if (reply.value.kind !== 'rotationPlan') return unexpectedReply('rotationPlan', reply.value);
   const plan = planView(nodeApi.state(), terms, reply.value);
   plan.warnings.unshift(
-    ...(await lockoutWarnings(ports, caller, setMovesOf(nodeApi.state(), reply.value.rows))),
+    ...(await successorWarnings(ports, caller, setMovesOf(nodeApi.state(), reply.value.rows))),
   );
   const interrupted = await inSlices(interruptedTopics(nodeApi.state()));
   const sets = new Set(

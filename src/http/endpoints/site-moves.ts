@@ -40,7 +40,7 @@ import {
   unexpectedReply,
   withFieldNamed,
 } from '../endpoint.ts';
-import { lockoutWarnings } from './broker-configs.ts';
+import { successorWarnings } from './broker-configs.ts';
 import { brokerSetWarnings, setMovesOf, switchOffWarnings } from './plan-warnings.ts';
 
 export function drillSummaryView(drill: Drill): DrillSummary;
@@ -153,7 +153,7 @@ async function planDrill(
   const moves = setMovesOf(ports.nodeApi.state(), reply.value.rows);
   const planned = reply.value.rows.map(({ group }) => group);
   const warnings = [
-    ...(await lockoutWarnings(ports, caller, moves)),
+    ...(await successorWarnings(ports, caller, moves)),
     ...(request.kind === 'evacuation'
       ? switchOffWarnings(reply.value.rows)
       : displacedWarnings(ports.nodeApi.state(), request.idc, planned)),

@@ -12,16 +12,15 @@ import type { NodeHealth } from '../../core/node/node-health.ts';
 import type { ServerHealth } from '../../core/node/server-health.ts';
 import { isServerWell, judgeHealth } from '../../core/node/tier-health.ts';
 import { healthOfServers } from '../../core/node/views.ts';
-import type { NodeName, SiteName } from '../../core/primitives/identifiers.ts';
+import type { NodeName } from '../../core/primitives/identifiers.ts';
 import { sum } from '../../core/primitives/lists.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
 import { pushTo } from '../../core/routing/allocate.ts';
 import { activeSyncSet } from '../../core/state/queries.ts';
-import { idcOfSet } from '../../core/state/rocketmq/broker-set-queries.ts';
 import { runningRotation } from '../../core/state/rotations/report-queries.ts';
 import { stateOfIdc } from '../../core/state/site-moves/drill-queries.ts';
-import type { BrokerGroup, MetadataState } from '../../core/state/state.ts';
+import type { BrokerGroup } from '../../core/state/state.ts';
 import { inSlices, LARGE_STEP, mapInSteps } from '../../platform/turns.ts';
 import { type HttpListenerPorts, serve } from '../endpoint.ts';
 import { listedAlerts } from './alerts.ts';
@@ -100,17 +99,10 @@ export function nodesOf({ nodeApi, nodes, version, peers }: HttpListenerPorts): 
   }));
 }
 
-/** The site of each master, of Redis groups and of RocketMQ's broker sets with elected or fixed roles. */
-function* masterSites(state: MetadataState): Generator<SiteName | null> {
-  for (const [, site] of mastersOf(state)) yield site;
-  for (const { name, addresses } of state.namedSets.values())
-    if (!state.brokerSets.has(name) && addresses.has(0)) yield idcOfSet(state, name);
-}
-
 function* idcsOf(ports: HttpListenerPorts): Steps<IdcAnswer[]> {
   const { nodeApi } = ports;
   const masters = new Map<string, number>();
-  for (const site of [...masterSites(nodeApi.state())]) {
+  for (const [, site] of [...mastersOf(nodeApi.state())]) {
     if (site !== null) masters.set(site, (masters.get(site) ?? 0) + 1);
     yield VALUE_WORK_BYTES;
   }

@@ -11,7 +11,13 @@ import { IDLE_MS, RemotingConnection } from '../wire/connection.ts';
 import { REMOTING_LIMITS } from '../wire/limits.ts';
 import { type BodySchema, parseBody } from '../wire/parse.ts';
 import { type FieldValue, fieldsOf, type RemotingCommand } from '../wire/remoting-command.ts';
-import { accountAdvice, type BrokerAccess, LACKS_A_RIGHT, signed } from './broker-access.ts';
+import {
+  accountAdvice,
+  type BrokerAccess,
+  deniedRightAdvice,
+  LACKS_A_RIGHT,
+  signed,
+} from './broker-access.ts';
 import { dial, endpointOf } from './dial.ts';
 
 const BOUNDS = {
@@ -137,12 +143,13 @@ export class AdminConnection {
     if (answer.code === emptyCode) return accepted({ ...answer, body: Buffer.from('{}') });
     const advice = accountAdvice(answer, access);
     const remark = visibleText((answer.remark ?? `code ${answer.code}`).slice(0, REMARK_CHARACTERS));
-    // The advice for a missing ACL right names the right that elections need. The broker's own remark names the right
+    // The advice for a missing ACL right names the right that elections need. The broker's own remark names the resource
     // that this request needs, so prefer it.
     const why = advice === null || advice.includes(LACKS_A_RIGHT) ? remark : advice;
+    const sentences = [why.replace(/\.$/, ''), deniedRightAdvice(code, remark) ?? []].flat();
     return refused(
       'brokerRefused',
-      `The broker at ${address} refuses request ${code}: ${why.replace(/\.$/, '')}.`,
+      `The broker at ${address} refuses request ${code}: ${sentences.join('. ')}.`,
     );
   }
 }

@@ -5,7 +5,7 @@
 
 import type { ConnectionOptions } from 'node:tls';
 import { type TlsFailure, tlsFailureOf } from '../../net/outbound/tls-failures.ts';
-import { RESPONSE } from '../wire/codes.ts';
+import { ADMIN_REQUEST, type AdminRequestCode, RESPONSE } from '../wire/codes.ts';
 import type { RequestContent } from '../wire/connection.ts';
 import type { RemotingCommand } from '../wire/remoting-command.ts';
 import { ACCESS_KEY_FIELD, SIGNATURE_FIELD, signatureOf } from '../wire/signature.ts';
@@ -51,12 +51,37 @@ export function accountAdvice(
   if (/signature failed/i.test(said))
     return `the broker has another secret key for ${accessKey}. Correct ${setting}.secretKey`;
   if (/No acl config|No PlainAccessResource|not found/.test(said)) {
-    const remedy = isFirstVersion ? 'Add it to plain_acl.yml' : 'Add it with mqadmin createUser';
-    return `the broker knows no account ${accessKey}. ${remedy}, or correct ${setting}.accessKey`;
+    const unknown = `the broker knows no account ${accessKey}.`;
+    if (isFirstVersion) return `${unknown} Add it to plain_acl.yml, or correct ${setting}.accessKey`;
+    return `${unknown} Add it with mqadmin createUser, or correct ${setting}.accessKey. A broker with a new store lacks all other users too, so give it those of its master with mqadmin copyUser and copyAcl`;
   }
   if (/is disabled/.test(said))
     return `the account ${accessKey} is disabled at the broker. Enable it with mqadmin updateUser, or change ${setting}`;
   return `the account ${accessKey} of ${setting} ${LACKS_A_RIGHT}. Grant it Update on the cluster with mqadmin createAcl`;
+}
+
+/** The account that a text with {@link accountAdvice} names as unknown to the broker; null for any other text. */
+export const unknownAccountIn = (text: string): string | null =>
+  /the broker knows no account (\S+)\. /.exec(text)?.[1] ?? null;
+
+/** The action that ACL 2.0 demands for a request. A broker's refusal names only the resource. All other requests need `Get`. */
+const ACTIONS: ReadonlyMap<AdminRequestCode, string> = new Map([
+  [ADMIN_REQUEST.getAllTopics, 'Get,List'],
+  [ADMIN_REQUEST.getAllGroups, 'Get,List'],
+  [ADMIN_REQUEST.updateTopic, 'Create'],
+  [ADMIN_REQUEST.updateGroup, 'Create'],
+  [ADMIN_REQUEST.deleteTopic, 'Delete'],
+  [ADMIN_REQUEST.updateBrokerConfig, 'Update'],
+  [ADMIN_REQUEST.updateConsumerOffset, 'Update'],
+  [ADMIN_REQUEST.resetOffset, 'Update'],
+  [ADMIN_REQUEST.sendMessage, 'Pub,Sub'],
+]);
+
+/** Says which right ACL 2.0 has denied, and how to grant it. Null if the remark is not such a denial. */
+export function deniedRightAdvice(code: AdminRequestCode, remark: string): string | null {
+  const [, subject, resource] = /(User:\S+) has no permission to access (\S+) /.exec(remark) ?? [];
+  if (subject === undefined || resource === undefined) return null;
+  return `The request needs ${ACTIONS.get(code) ?? 'Get'} on ${resource}. Give ${subject} the manual's rights at every broker with mqadmin updateAcl`;
 }
 
 const TLS_ADVICE: Readonly<Record<TlsFailure, (setting: string) => string>> = {

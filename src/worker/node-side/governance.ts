@@ -42,7 +42,7 @@ import { messageCalls } from './messages.ts';
 import { MirrorSource } from './mirror-source.ts';
 import { MoveProbeReporter } from './move-probes.ts';
 import { notificationCalls, type OperatorAlerts, StandbySide } from './notifications.ts';
-import { backlogOrderOf, controlledBrokersOf, declarationsFor, placesOf } from './orders.ts';
+import { backlogOrderOf, controlledBrokersOf, declarationsFor, placesOf, setsToCompareOf } from './orders.ts';
 import type { NodeSide } from './ports.ts';
 import { provisioningCalls } from './provisioning.ts';
 import { reportCalls } from './report.ts';
@@ -139,6 +139,7 @@ export class Governance implements GovernancePort {
       raisedIds: (names) => this.#raisedIds(names),
       watchedSets: () => this.#watchedSets(),
       controlledBrokers: () => controlledBrokersOf(nodeApi.state()),
+      setsToCompare: () => setsToCompareOf(nodeApi.state()),
       registeredBrokers: () =>
         [...nodeApi.state().registrations.values()].map(({ cluster, name, address }) => ({
           cluster,

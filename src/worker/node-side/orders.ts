@@ -6,7 +6,7 @@ import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { keyParts } from '../../core/primitives/identifiers.ts';
 import { compareText, sum } from '../../core/primitives/lists.ts';
 import { idcOfSet } from '../../core/state/rocketmq/broker-set-queries.ts';
-import type { NamedSet } from '../../core/state/rocketmq/broker-set-state.ts';
+import { type NamedSet, READINESS_LEVEL } from '../../core/state/rocketmq/broker-set-state.ts';
 import { setsToSample } from '../../core/state/rocketmq/kind-queries.ts';
 import { suspendsTransactionChecks } from '../../core/state/rocketmq/open-transactions.ts';
 import type { MetadataState, Topic } from '../../core/state/state.ts';
@@ -15,6 +15,7 @@ import type { BacklogQuery } from '../../core/topics/backlogs.ts';
 import { groupsWithUndeclaredStreams } from '../../core/topics/backlogs.ts';
 import type { Declaration } from '../../core/topics/consumer-groups.ts';
 import { GOVERNANCE_LIMITS } from '../../core/topics/limits.ts';
+import type { SetToCompare } from '../../core/topics/readiness.ts';
 import type { SampledHolder } from '../../core/topics/readings.ts';
 import type { BacklogOrder, ControlledBroker, SetPlace } from '../ports.ts';
 import { holderOfExternal, holderOfSet, type NodesFor, planned } from './sampling.ts';
@@ -118,4 +119,22 @@ export function controlledBrokersOf(state: MetadataState): ControlledBroker[] {
   return [...state.brokerSets.values()].flatMap(({ cluster, brokers }) =>
     [...brokers.values()].flatMap(({ address }) => (address === '' ? [] : { cluster, address })),
   );
+}
+
+export function setsToCompareOf({ featureLevel, brokerSets, registrations }: MetadataState): SetToCompare[] {
+  if (featureLevel < READINESS_LEVEL) return [];
+  return [...brokerSets.values()].flatMap((set) => {
+    const brokers = [...set.brokers.values()].map(({ id, address, gaps }) => ({
+      id,
+      address,
+      ...(gaps !== undefined && { gaps }),
+      isMember: set.syncStateSet.includes(id),
+      isRegistered: registrations.get(address)?.name === set.name,
+    }));
+    // The master of a set that has lost its other brokers may still have a recorded gap to clear.
+    if (brokers.length < 2 && brokers.every(({ gaps }) => gaps === undefined)) return [];
+    const registered = brokers.flatMap(({ id, isRegistered }) => (isRegistered ? id : []));
+    const revision = `${set.masterEpoch} ${set.syncStateSetEpoch} ${registered.join()}`;
+    return { cluster: set.cluster, name: set.name, master: set.master, revision, brokers };
+  });
 }

@@ -37,7 +37,7 @@ test('the advice follows the release, the plug-in, the size and the policy', asy
     ['--release V5_5_0', '1', false, true],
     ['--without-plug-in', '2', true, false],
     ['--release 5.3.3', '2', false, false],
-    ['--release 5.6', '2', true, false],
+    ['--release 5.6 --without-plug-in', '2', true, false],
     ['--release 5.3.3 --brokers a=1,b=1', '1', false, false],
     ['--release 5.3.3 --brokers a=1,b=1 --on-shortage block', '2', false, false],
     ['--without-plug-in --brokers a=1,b=1', '2', true, false],
@@ -46,11 +46,24 @@ test('the advice follows the release, the plug-in, the size and the policy', asy
   for (const [words, minimum, housekeeping, plugIn] of cases) {
     const { settings } = JSON.parse((await config('--json', ...words.split(' '))).stdout);
     assert.deepEqual(
-      [settings.minInSyncReplicas, 'haHousekeepingInterval' in settings, 'messageStorePlugIn' in settings],
-      [minimum, housekeeping, plugIn],
+      [settings.minInSyncReplicas, 'haHousekeepingInterval' in settings, settings.messageStorePlugIn],
+      // An empty value is printed too, because it has to override an earlier line that names the plug-in.
+      [minimum, housekeeping, plugIn ? 'pollux.rocketmq.LosslessPlugIn' : ''],
       words,
     );
   }
+});
+
+test('the lines without the plug-in switch it off in a file that had it', async () => {
+  const { stdout } = await config('--without-plug-in');
+  assert.equal((await check(ADVISED, '--without-plug-in')).exit, 1);
+  assert.equal((await check(`${ADVISED}${stdout}`, '--without-plug-in')).exit, 0);
+});
+
+test("a misspelt name of the plug-in's class is not taken for another plug-in", async () => {
+  const said = await check(`${ADVISED}messageStorePlugIn=pollux.rocketmq.LosslessPlugin\n`);
+  assert.equal(said.exit, 1);
+  assert.match(said.stdout, /^messageStorePlugIn=pollux\.rocketmq\.LosslessPlugIn$/m);
 });
 
 test('a minimum of two is right only where it stops no further writes', async () => {
@@ -65,7 +78,7 @@ test('a wrong value is shown with its line, its cost and the line that corrects 
   const { stdout, stderr, exit } = await check(`${ADVISED}messageStorePlugIn=com.example.Tiered\n`);
   assert.match(
     stdout,
-    /^PROBLEM {2}line 22: messageStorePlugIn is com\.example\.Tiered\. This line overrides line 10\./,
+    /^PROBLEM {2}line 23: messageStorePlugIn is com\.example\.Tiered\. This line overrides line 11\./,
   );
   assert.match(stdout, /can acknowledge messages that are then lost/);
   assert.match(stdout, /^messageStorePlugIn=pollux\.rocketmq\.LosslessPlugIn,com\.example\.Tiered$/m);
@@ -102,12 +115,12 @@ test('a line that looks right, but that the broker misreads, is explained', asyn
     ],
     [ADVISED.replace(line, `${line} # safe`), /a comment needs a line of its own/],
     [ADVISED.replace(line, 'allAckInSyncStateSet="true"'), /cannot parse '"true"'/],
-    [ADVISED.replace(line, line.toLowerCase()), /line 11: .* spelled differently/],
+    [ADVISED.replace(line, line.toLowerCase()), /line 12: .* spelled differently/],
     [ADVISED.replace(line, `storePathRootDir=D:\\\n${line}`), /allAckInSyncStateSet is not set/],
     [`\ufeffbrokerName=a${ADVISED}`, /line 1: The broker ignores brokerName, because a byte order mark/],
     [Buffer.from(`\ufeff${ADVISED}`, 'utf16le'), /UTF-16/],
-    [`${ADVISED}storePathRootDir=C:\\users`, /line 22: The broker does not start/],
-    [ADVISED.replace(/;10.3.0.5:9876\nenable/, '\nenable'), /line 6: controllerAddr is/],
+    [`${ADVISED}storePathRootDir=C:\\users`, /line 23: The broker does not start/],
+    [ADVISED.replace(/;10.3.0.5:9876\nenable/, '\nenable'), /line 7: controllerAddr is/],
   ];
   for (const [content, expected] of cases) {
     const { stdout, exit } = await check(content);

@@ -165,7 +165,7 @@ test('pollux broker-set history lists elections of all sets or of one, lost mast
     said.stdout,
     lines(
       'RECORD      AT                        BROKER SET               REASON              EPOCH  MASTER       AT MOST LOST  BY',
-      'election-2  2030-01-02 03:04:05.020Z  DefaultCluster/broker-a  masterLost, unsafe  4      1 -> nobody  unknown       pollux',
+      'election-2  2030-01-02 03:04:05.020Z  DefaultCluster/broker-a  masterLost, unsafe  4      1 -> nobody  -             pollux',
       'election-1  2030-01-02 03:04:05.020Z  DefaultCluster/broker-a  masterLost          4      1 -> 2       0 bytes       pollux',
       "'pollux broker-set election RECORD' shows who saw what, and who else could be chosen",
     ),

@@ -82,6 +82,15 @@ test('a setting that pollux has not read promises nothing', () => {
   allWarn(recordedWorld([]), /has not read whether its minInSyncReplicas/);
 });
 
+test('a setting that was read before its broker registered anew promises nothing', () => {
+  const world = recordedWorld([1, 1, 1]);
+  assert.equal(rowOf(world).outcome, 'failsOver');
+  registerAsNewest(world);
+  world.run(500);
+  assert.equal(rowOf(world).outcome, 'blocked');
+  assert.match(rowOf(world).detail, /has not read whether its minInSyncReplicas/);
+});
+
 test("a successor that may write alone frees the IDC, whatever the old master's setting is", () => {
   const world = recordedWorld([2, 2, 1]);
   assert.deepEqual([rowOf(world).outcome, rowOf(world).race, planWarning(world)], ['failsOver', null, '']);

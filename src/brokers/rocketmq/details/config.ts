@@ -6,7 +6,7 @@ import { createHmac, randomBytes } from 'node:crypto';
 import type { z } from 'zod';
 import type { Acl, AclUser } from '../../../core/broker-config/acl.ts';
 import type { BrokerConfig } from '../../../core/broker-config/running-brokers.ts';
-import { accepted, type Result } from '../../../core/primitives/refusal.ts';
+import { accepted, type Refusal, type Result } from '../../../core/primitives/refusal.ts';
 import type { AdminConnection } from '../../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST } from '../../../rocketmq/wire/codes.ts';
 import { aclRightsSchema, aclUsersSchema } from '../../../rocketmq/wire/messages/acl.ts';
@@ -36,16 +36,22 @@ function rightsIn(policies: Policies): AclUser['rights'] {
   return { allowed: decided('allow'), denied: decided('deny') };
 }
 
+const unreadAcl = ({ code, message }: Refusal): Acl => ({
+  kind: 'unread',
+  why: message,
+  isRefused: code === 'brokerRefused',
+});
+
 async function readAcl(broker: AdminConnection, isOn: (name: string) => boolean): Promise<Acl> {
   if (!isOn('authenticationEnabled'))
     return isOn('aclEnable') ? { kind: 'unread', why: FIRST_ACL } : { kind: 'off' };
   const users = await broker.read(aclUsersSchema, { code: ADMIN_REQUEST.listUsers, mayLackBody: true });
-  if (!users.ok) return { kind: 'unread', why: users.refusal.message };
+  if (!users.ok) return unreadAcl(users.refusal);
   // A broker that checks no rights may have no store for them, and would log an error.
   const rights = isOn('authorizationEnabled')
     ? await broker.read(aclRightsSchema, { code: ADMIN_REQUEST.listAcls, mayLackBody: true })
     : null;
-  if (rights?.ok === false) return { kind: 'unread', why: rights.refusal.message };
+  if (rights?.ok === false) return unreadAcl(rights.refusal);
   const policiesOf = new Map(rights?.value.map(({ subject, policies }) => [subject, policies]));
   const entries = users.value.map(({ username, password, userType, userStatus }): [string, AclUser] => [
     username,

@@ -26,6 +26,7 @@ import { BROKER_SETS_LEVEL } from '../../state/state-parts.ts';
 import { admitSlaves } from './admit-slaves.ts';
 import { watchAccess } from './broker-access.ts';
 import { BrokerAsks } from './broker-asks.ts';
+import { setClosureAlerts } from './closed-sets.ts';
 import { type BrokerConfirmations, confirmBrokers, reportBrokerProbe } from './confirmation.ts';
 import {
   type BrokerEvidenceRow,
@@ -40,10 +41,11 @@ import {
 import { type JudgeParts, judgeSet } from './judge-set.ts';
 import { KnownFaults } from './known-faults.ts';
 import { noteOffsetInEpoch } from './master-role.ts';
-import { heardObjection } from './objections.ts';
+import { heardGapsOf, heardObjection } from './objections.ts';
 import { SetOutages } from './outages.ts';
 import { missedHeartbeatsMs } from './periods.ts';
 import { plannedElections } from './planned-elections.ts';
+import { setReadinessAlerts } from './readiness-alerts.ts';
 import { clearExpiredAlerts, heedRefusal, logApplied, noteElection } from './records.ts';
 import { RegistrationExpiry, RegistrationsUnderWay } from './registrations.ts';
 import { setRiskAlerts } from './risk-alerts.ts';
@@ -209,8 +211,10 @@ export class BrokerSets {
       if (this.#context.leads(now)) {
         this.#faults.look(now);
         setRouteAlerts(this.#context, now);
+        setClosureAlerts(sets, now);
         setRiskAlerts(sets, now);
         setStoreAlerts(sets, now);
+        setReadinessAlerts(sets, now);
         sets.floors.commit(this.#context, now);
         this.#outages.look(now);
         noteBlockedSets(this.#context);
@@ -302,8 +306,14 @@ export class BrokerSets {
       const rows = brokerEvidenceRows(this.#sets, this.#context.options.self, [ref], now);
       const set = this.#sets.setOf(ref.name);
       const broker = set && brokerByAddress(set, ref.address);
-      const objection = set && broker && heardObjection(this.#sets, set, broker);
-      return objection === null ? rows : rows.map((row) => ({ ...row, objection }));
+      if (set === null || broker === null) return rows;
+      const objection = heardObjection(this.#sets, set, broker);
+      const gaps = heardGapsOf(this.#sets, set, broker);
+      return rows.map((row) => ({
+        ...row,
+        ...(objection !== null && { objection }),
+        ...(gaps.length > 0 && { gaps }),
+      }));
     });
   }
 

@@ -1,7 +1,7 @@
 /**
  * Chooses a master from the brokers that answered a fresh probe, or sent a fresh heartbeat if they cannot be probed.
- * The highest last epoch wins, then the highest offset. In a tie, a broker with stale consumer offsets comes last. Other
- * ties go to the lower RocketMQ election priority, then to the IDC of the old master, because the set's clients are near
+ * The highest last epoch wins, then the highest offset. In a tie, a broker that is not ready to be the master comes last, and
+ * one with stale consumer offsets before it. Other ties go to the lower RocketMQ election priority, then to the IDC of the old master, because the set's clients are near
  * it, and then to the lower id.
  */
 
@@ -11,8 +11,10 @@ import type { BrokerFault } from '../../primitives/broker-fault.ts';
 import { MAX_EPOCH, type SiteName } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
+import { sortedBy } from '../../primitives/lists.ts';
 import { refused } from '../../primitives/refusal.ts';
 import type { Broker, BrokerCandidate, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
+import { findingsText, type ReadinessGap, unreadinessOf } from '../../state/rocketmq/readiness.ts';
 import { highestPlausibleEpoch, type SetEpochs } from '../../state/rocketmq/restored-epochs.ts';
 import type { BrokerHeartbeat, KnownHeartbeat } from './evidence.ts';
 import { faultObjection, heardFaultOf } from './objections.ts';
@@ -30,6 +32,10 @@ export type AskedBroker = {
   readonly heardFault?: BrokerFault | undefined;
   /** When the broker last copied its master's consumer offsets, if it reports that. */
   readonly offsetsCopiedAtMs?: number | undefined;
+  /** What the broker would lack as the master. */
+  readonly gaps?: readonly ReadinessGap[] | undefined;
+  /** Set if the broker is known to have every acknowledged message, so that a longer log has only unacknowledged ones more. */
+  readonly hasAllAcknowledged?: boolean;
   /**
    * The broker's latest heartbeat, used if it gives no usable answer. `actsAsMaster`: the broker is registered as the master.
    */
@@ -166,6 +172,7 @@ function byWhatTheyHold(
   set: ChosenSet,
   prefersMaster: boolean,
   stale: ReadonlySet<number>,
+  unreadiness: (broker: ProbedBroker) => number,
 ): (one: ProbedBroker, other: ProbedBroker) => number {
   const home = set.master === null ? null : set.brokers.get(set.master)?.site;
   const isHome = ({ site }: ProbedBroker): boolean => site !== null && site === home;
@@ -173,11 +180,18 @@ function byWhatTheyHold(
     if (one.epoch !== other.epoch) return other.epoch - one.epoch;
     if (prefersMaster && one.actsAsMaster !== other.actsAsMaster) return one.actsAsMaster ? -1 : 1;
     if (one.maxOffset !== other.maxOffset) return one.maxOffset > other.maxOffset ? -1 : 1;
+    if (unreadiness(one) !== unreadiness(other)) return unreadiness(one) - unreadiness(other);
     if (stale.has(one.id) !== stale.has(other.id)) return stale.has(one.id) ? 1 : -1;
     if (one.priority !== other.priority) return one.priority - other.priority;
     if (isHome(one) !== isHome(other)) return isHome(one) ? -1 : 1;
     return one.id - other.id;
   };
+}
+
+/** Why the broker would lose a tie. Empty if there is no such reason. */
+function weaknessOf({ id, gaps = [] }: AskedBroker, stale: ReadonlySet<number>): string {
+  if (gaps.length > 0) return `it ${findingsText(gaps)}`;
+  return stale.has(id) ? 'its consumer offsets are stale' : '';
 }
 
 export type ElectionChoice = {
@@ -200,7 +214,17 @@ export function chooseMaster(
   const read = new Map<number, ProbedBroker>();
   for (const { result } of results) if (typeof result !== 'string') read.set(result.id, result);
   const stale = withStaleOffsets(asked);
-  const [chosen] = [...read.values()].filter(eligible).sort(byWhatTheyHold(set, prefersMaster, stale));
+  const byId = new Map(asked.map((broker) => [broker.id, broker]));
+  const unreadiness = ({ id }: ProbedBroker): number => unreadinessOf(byId.get(id)?.gaps ?? []);
+  const ranked = [...read.values()]
+    .filter(eligible)
+    .sort(byWhatTheyHold(set, prefersMaster, stale, unreadiness));
+  // Under load, two members seldom end at the same offset. Messages that nobody has acknowledged must not decide for
+  // a broker that would lock clients out.
+  const equals = ranked.filter(
+    ({ id, epoch }, index) => index === 0 || (epoch === ranked[0]?.epoch && byId.get(id)?.hasAllAcknowledged),
+  );
+  const [chosen] = sortedBy(equals, unreadiness);
   const candidates = results.map(({ broker, result }): BrokerCandidate => {
     const { id, site } = broker;
     if (typeof result === 'string')
@@ -219,7 +243,7 @@ export function chooseMaster(
       epoch,
       maxOffset,
       chosen: id === chosen?.id,
-      detail: detailOf(result) || (stale.has(id) ? 'its consumer offsets are stale' : ''),
+      detail: (detailOf(result) || weaknessOf(broker, stale)).slice(0, LIMITS.textCharacters),
     };
   });
   const highestEpoch = [...read.values()].reduce((highest, { epoch }) => Math.max(highest, epoch), 0);

@@ -1,7 +1,11 @@
 /** What an election may cost: the acknowledged messages that it can lose, and the place where it forks the log. */
 
 import { lower } from '../../primitives/lists.ts';
-import { formerMasterEpoch, stepsDownSafely } from '../../state/rocketmq/broker-set-queries.ts';
+import {
+  allHavePlugIn,
+  formerMasterEpoch,
+  stepsDownSafely,
+} from '../../state/rocketmq/broker-set-queries.ts';
 import {
   type Broker,
   type BrokerSet,
@@ -141,7 +145,7 @@ function lossOf(
  * without it could pass on a misleading epoch file as a later master.
  */
 function mayHideFork({ set, run, search, chosen }: Election): boolean {
-  if ([...set.brokers.values()].every(({ hasPlugIn }) => hasPlugIn)) return false;
+  if (allHavePlugIn(set)) return false;
   const answer = search.collection.answers.get(chosen.id);
   const epochs = chosen.byHeartbeat === undefined && answer?.kind === 'answered' ? answer.epochs : null;
   const start = epochs?.find(({ epoch }) => epoch === set.masterEpoch)?.startOffset ?? run.offsetInEpoch;

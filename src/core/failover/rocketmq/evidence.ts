@@ -17,6 +17,7 @@ import type {
 import type { ClusterName, GroupName, NodeName } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
+import type { ReadinessGap } from '../../state/rocketmq/readiness.ts';
 import { mergedPeriods, periodOf, type Rhythm, withBeat } from './periods.ts';
 
 /** The content of BROKER_HEARTBEAT, which a broker sends to its controllers once a second by default. */
@@ -308,6 +309,8 @@ export type BrokerEvidenceRow = {
   readonly periods?: BrokerPeriods;
   /** Why the broker cannot be elected, by its heartbeats at all nodes; see `objections.ts`. */
   readonly objection?: string;
+  /** What the broker would lack as the master. */
+  readonly gaps?: readonly ReadinessGap[];
 };
 
 function periodsIn(known: KnownHeartbeat | null): Pick<BrokerEvidenceRow, 'periods'> {

@@ -8,15 +8,15 @@ import { aboutBrokerSet } from '../../alerts/subject.ts';
 import { isOutdated, loggedAs } from '../../detection/confirmation.ts';
 import { unreachable } from '../../primitives/assert.ts';
 import { commandLine } from '../../primitives/command-line.ts';
-import { brokersText } from '../../primitives/figure-text.ts';
 import { type Instant, pauseMs } from '../../primitives/instant.ts';
 import { stopOfBrokerSet, wasNeverMastered } from '../../state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
 import { isEpochOf } from './choose-master.ts';
+import { isClosedSet } from './closed-sets.ts';
 import type { BrokerConfirmations, BrokerRound } from './confirmation.ts';
 import { reopenMaster } from './master-closure.ts';
-import { heardFloorObjection, heardObjection } from './objections.ts';
-import { acceptLoss, cooldownLeftMs, cooldownMessage, noteSuspicion, stopMessage } from './records.ts';
+import { masterlessMessage } from './masterless-text.ts';
+import { cooldownLeftMs, cooldownMessage, noteSuspicion, stopMessage } from './records.ts';
 import { alertOnOtherController } from './restored-sets.ts';
 import { beginSearch, driveSearch, searchForSuccessor } from './search-master.ts';
 import type { SetContext, SetRun } from './set-context.ts';
@@ -198,7 +198,8 @@ function seekMaster(parts: JudgeParts, set: BrokerSet, run: SetRun, now: Instant
   const { sets } = parts;
   // In a new set, the first broker that asks becomes the master (`firstMaster`).
   if (wasNeverMastered(set)) return;
-  sets.context.alerts.raise('masterless', aboutBrokerSet(set.key), masterlessMessage(sets, set), now);
+  if (isClosedSet(sets, set.key, set.name)) sets.context.alerts.clear('masterless', aboutBrokerSet(set.key));
+  else sets.context.alerts.raise('masterless', aboutBrokerSet(set.key), masterlessMessage(sets, set), now);
   const stop = stopOfBrokerSet(sets.context.state(), set);
   if (stop !== null) {
     sets.context.alerts.raise('automaticStopped', aboutBrokerSet(set.key), stopMessage(set, stop), now);
@@ -241,31 +242,6 @@ const searchForAdoption = ({ brokers }: BrokerSet) =>
     detail: 'its brokers had ids or epochs before they were known here',
     evidence: [],
   }) as const;
-
-/** Says which brokers a set without a master waits for, and why it does not elect the others. */
-function awaitedText(sets: SetContext, set: BrokerSet): string {
-  const brokers = [...set.brokers.values()].filter(({ id }) => set.unproven || set.syncStateSet.includes(id));
-  const objections = new Map(brokers.map((broker) => [broker.id, heardObjection(sets, set, broker)]));
-  const refusals = [...objections]
-    .flatMap(([id, objection]) =>
-      objection === null ? [] : `Broker ${id} cannot be elected: ${objection}. `,
-    )
-    .join('');
-  if (set.unproven)
-    return `It is not known which broker holds all acknowledged messages, so the election waits until all of ${[...objections.keys()].join(', ')} answer. ${refusals}`;
-  const awaited = set.syncStateSet.filter((id) => objections.get(id) === null);
-  if (awaited.length > 0)
-    return `The set gets a master as soon as one of ${awaited.join(', ')} is back with everything that was acknowledged. Start one of these brokers. ${refusals}`;
-  if (brokers.some((broker) => heardFloorObjection(sets, set, broker) === null))
-    return `${refusals}A broker cannot repair its store without a master, so an operator has to choose one. Start every broker that is down, and find the fullest log with ${commandLine('broker-set show', [set.name])}. `;
-  return `${refusals}Start all of ${brokersText([...set.brokers.keys()])}. Once they all answer, the one that holds the most is elected, unless it reports a fault. `;
-}
-
-const masterlessMessage = (sets: SetContext, set: BrokerSet): string =>
-  `Broker set ${set.name} has no master. ${awaitedText(sets, set)}` +
-  (set.uncleanElection === true && !set.unproven
-    ? 'Unclean election is on: while no member can be elected, any other broker without a fault becomes the master.'
-    : acceptLoss(set));
 
 /**
  * Handles a broker whose epoch is above the committed one. Such a broker ignores role changes with lower epochs. So

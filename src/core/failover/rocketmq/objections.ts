@@ -4,8 +4,9 @@
  */
 
 import { type BrokerFault, faultText } from '../../primitives/broker-fault.ts';
-import { masterBrokerOf } from '../../state/rocketmq/broker-set-queries.ts';
+import { allHavePlugIn, masterBrokerOf } from '../../state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerSet, Floor } from '../../state/rocketmq/broker-set-state.ts';
+import { type ReadinessGap, readinessGapsOf } from '../../state/rocketmq/readiness.ts';
 import { HEARTBEAT_SLACK_MS } from './periods.ts';
 import type { SetContext } from './set-context.ts';
 
@@ -23,8 +24,7 @@ export function floorObjection(
   if (maxOffset < floor.offset)
     return `it lacks at least ${floor.offset - maxOffset} bytes of acknowledged messages: its log ends at offset ${maxOffset}, and the master had confirmed ${floor.offset}`;
   // Only the plug-in records every epoch, and a broker without it passes on an incomplete epoch file.
-  const hasAllEpochs = [...set.brokers.values()].every(({ hasPlugIn }) => hasPlugIn);
-  if (!hasAllEpochs || Math.max(0, epoch) >= floor.logEpoch) return null;
+  if (!allHavePlugIn(set) || Math.max(0, epoch) >= floor.logEpoch) return null;
   return `it lacks the acknowledged messages of epoch ${floor.logEpoch}: its log ends in epoch ${epoch}`;
 }
 
@@ -60,6 +60,10 @@ export const heardFaultOf = (sets: SetContext, set: BrokerSet, broker: Broker): 
 
 export const hasCurrentPlugIn = (sets: SetContext, set: BrokerSet, broker: Broker): boolean =>
   broker.hasPlugIn === true && sets.plugInReportOf(sets.refOf(set, broker))?.isOutdated !== true;
+
+/** A gap is no objection: the broker has every message, and is elected if no better member is left. */
+export const heardGapsOf = (sets: SetContext, set: BrokerSet, broker: Broker): ReadinessGap[] =>
+  readinessGapsOf(set, broker, sets.plugInReportOf(sets.refOf(set, broker))?.isOutdated === true);
 
 /** Only under a master with the current plug-in is a slave compared, and can repair itself. */
 export function masterComparesSlaves(sets: SetContext, set: BrokerSet): boolean {

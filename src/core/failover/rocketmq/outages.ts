@@ -21,6 +21,7 @@ import { masterBrokerOf, wasNeverMastered } from '../../state/rocketmq/broker-se
 import { type Broker, type BrokerSet, PERMISSION_BITS } from '../../state/rocketmq/broker-set-state.ts';
 import type { MetadataState } from '../../state/state.ts';
 import { closedToClientsSinceMs } from './broker-access.ts';
+import { isClosedSet } from './closed-sets.ts';
 import { SAME_HEARTBEAT_MS } from './confirmation-lag.ts';
 import { lateMembers, masterHeartbeatOf } from './confirmed-offset.ts';
 import { hasTakenMasterRole } from './master-role.ts';
@@ -51,9 +52,11 @@ type Watch = {
 const isOwnAlert = (alert: Alert): boolean =>
   isNamed(alert, 'takesNoWrites') && alert.subject.kind === 'brokerSet';
 
-/** The alerts about lost or unreadable messages are critical too, but say nothing about writes. */
+/** The alerts about lost or unreadable messages and about single users are critical too, but do not say that writes have stopped. */
 const explainsOutage = (alert: Alert): boolean =>
-  isCritical(alert) && !isOwnAlert(alert) && !isNamed(alert, 'messagesUnreadable', 'electionLostMessages');
+  isCritical(alert) &&
+  !isOwnAlert(alert) &&
+  !isNamed(alert, 'messagesUnreadable', 'electionLostMessages', 'clientsLockedOut');
 
 /**
  * Detects a master whose `brokerPermission` forbids writes. Every broker has a topic that is named after its broker
@@ -136,6 +139,7 @@ export class SetOutages {
     for (const [key, watch] of this.#watches) {
       const name = groupName(keyParts(key).group);
       this.#update(name, watch, now);
+      if (isClosedSet(this.#sets, key, name)) watch.outage = null;
       const { outage } = watch;
       if (outage === null && !state().brokerSets.has(name) && !state().namedSets.has(name))
         this.#watches.delete(key);

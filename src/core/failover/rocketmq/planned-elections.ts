@@ -10,11 +10,12 @@ import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { masterBrokerOf } from '../../state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
+import { findingsText, unreadinessOf } from '../../state/rocketmq/readiness.ts';
 import { knownObstacle } from './broker-access.ts';
 import { offsetsCopiedAtMs, withStaleOffsets } from './choose-master.ts';
 import { type JudgeParts, judgeSet } from './judge-set.ts';
 import { beginPlannedSearch } from './master-closure.ts';
-import { heardObjection } from './objections.ts';
+import { heardGapsOf, heardObjection } from './objections.ts';
 import type { SetContext } from './set-context.ts';
 
 /**
@@ -69,8 +70,10 @@ function plan(sets: SetContext, set: BrokerSet, wish: ElectionWish, now: Instant
       offsetsCopiedAtMs: offsetsCopiedAtMs(sets.plugInReportOf(sets.refOf(set, broker))),
     })),
   );
+  const unreadiness = (broker: Broker): number => unreadinessOf(heardGapsOf(sets, set, broker));
   const [best, next] = fit.sort(
     (one, other) =>
+      unreadiness(one) - unreadiness(other) ||
       Number(stale.has(one.id)) - Number(stale.has(other.id)) ||
       priorityOf(one) - priorityOf(other) ||
       one.id - other.id,
@@ -85,13 +88,15 @@ function plan(sets: SetContext, set: BrokerSet, wish: ElectionWish, now: Instant
     const why = `The nodes cannot ask broker ${id} of broker set ${set.name} (${obstacle.detail}), so the broker would learn of its new role too late. See the set's alert.`;
     return refused('brokerUnreachable', why);
   }
-  const order = stale.has(next?.id ?? 0)
-    ? 'because its consumer offsets are newer'
-    : 'by election priority and id';
+  const orderBefore = (other: Broker): string => {
+    if (unreadiness(other) > unreadiness(best))
+      return `because that broker ${findingsText(heardGapsOf(sets, set, other))}`;
+    return stale.has(other.id) ? 'because its consumer offsets are newer' : 'by election priority and id';
+  };
   const why =
     next === undefined
       ? `broker ${best.id} is the only one that can take over`
-      : `broker ${best.id} goes before broker ${next.id} ${order}`;
+      : `broker ${best.id} goes before broker ${next.id} ${orderBefore(next)}`;
   return accepted({ to: best, lagBytes: lagBytes(sets, set, best), why });
 }
 

@@ -1,12 +1,11 @@
 /**
- * Alerts about what is missing from a broker set's routes: topics that could not be registered, a write permission that
- * an operator has wiped, and a master that refuses writes. All are derived from the replicated state.
+ * Alerts about what is missing from a broker set's routes: topics that could not be registered, and a master that
+ * refuses writes. Both are derived from the replicated state.
  */
 
 import { type AlertFinding, isNamed } from '../../alerts/board.ts';
 import { aboutBrokerSet } from '../../alerts/subject.ts';
 import type { Context } from '../../leader/context.ts';
-import { shellWord } from '../../primitives/command-line.ts';
 import { groupKey } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
@@ -43,18 +42,10 @@ function leftOutMessage({ name }: NamedSet, { count, named }: LeftOut): string {
   );
 }
 
-const wipedMessage = ({ name }: NamedSet): string =>
-  `An operator has wiped the write permission of broker set ${name}, so producers do not send to it. ` +
-  `New topics and failovers do not change that. Restore the permission with mqadmin addWritePerm -b ${shellWord(name)}.`;
-
 function findingsOf(set: NamedSet): AlertFinding[] {
+  if (set.leftOut === undefined) return [];
   const subject = aboutBrokerSet(groupKey(set.cluster, set.name));
-  const findings: AlertFinding[] = [];
-  if (set.leftOut !== undefined)
-    findings.push({ name: 'topicsLeftOut', subject, message: leftOutMessage(set, set.leftOut) });
-  if (set.writePermission === 'wiped')
-    findings.push({ name: 'writePermissionWiped', subject, message: wipedMessage(set) });
-  return findings;
+  return [{ name: 'topicsLeftOut', subject, message: leftOutMessage(set, set.leftOut) }];
 }
 
 /** Why the master refuses writes with the present sync state set, and what helps. */
@@ -84,7 +75,7 @@ export function setRouteAlerts(context: Context, now: Instant): void {
     ...[...state.brokerSets.values()].flatMap((set) => refusalFindings(state, set)),
   ];
   context.alerts.setAll(
-    (alert) => isNamed(alert, 'topicsLeftOut', 'writePermissionWiped', 'tooFewInSync', 'noRemoteMember'),
+    (alert) => isNamed(alert, 'topicsLeftOut', 'tooFewInSync', 'noRemoteMember'),
     findings,
     now,
   );

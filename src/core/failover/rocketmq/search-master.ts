@@ -8,6 +8,7 @@
 import { aboutBrokerSet } from '../../alerts/subject.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { refused } from '../../primitives/refusal.ts';
+import { allHavePlugIn } from '../../state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerCandidate, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
 import { nextMasterEpoch } from '../../state/rocketmq/restored-epochs.ts';
 import {
@@ -30,7 +31,7 @@ import {
 } from './eligibility.ts';
 import { chooseFullest, needsLastResort, objectionToLastResort } from './last-resort.ts';
 import { followsRestart } from './master-role.ts';
-import { floorAfterRestart } from './objections.ts';
+import { floorAfterRestart, heardGapsOf } from './objections.ts';
 import {
   DEFAULT_HEARTBEAT_MS,
   HEARTBEAT_SLACK_MS,
@@ -62,6 +63,17 @@ function heartbeatsCountFromMs(set: BrokerSet, { reason, unsafe, sinceMs }: Sear
 /** A probed broker. `isAwaited`: it has not answered, but a heartbeat that could be used instead is still expected. */
 type Asked = AskedBroker & { readonly isAwaited: boolean };
 
+/**
+ * A master with the plug-in acknowledges a message only once every member has it. A member that has run since the master's
+ * last heartbeat cannot have lost any of those in a restart. All brokers need the plug-in, because the one with the longer
+ * log then has to truncate it.
+ */
+function hasAllAcknowledged(sets: SetContext, set: BrokerSet, { reason }: Search, broker: Broker): boolean {
+  if (reason !== 'masterLost' || !set.syncStateSet.includes(broker.id)) return false;
+  if (!allHavePlugIn(set)) return false;
+  return sets.runsSinceMs(sets.refOf(set, broker)) <= sets.floors.heardAtMs(set);
+}
+
 export function askedOf(
   sets: SetContext,
   set: BrokerSet,
@@ -83,6 +95,8 @@ export function askedOf(
     answer,
     heardFault: report?.fault,
     offsetsCopiedAtMs: offsetsCopiedAtMs(report),
+    gaps: heardGapsOf(sets, set, broker),
+    hasAllAcknowledged: hasAllAcknowledged(sets, set, search, broker),
     isAwaited: false,
   };
   if (heartbeat === null || periods === null || !sets.isAlive(ref, now)) return asked;

@@ -200,6 +200,8 @@ export type SetRun = {
   claimant?: string;
   /** Since when, and until when, a member was seen with stale consumer offsets; see `store-alerts.ts`. */
   staleOffsets: { readonly sinceMs: number; readonly seenMs: number; readonly message: string } | null;
+  /** Since when each running slave has been outside the sync state set, by broker id; see `store-alerts.ts`. */
+  readonly outsideSinceMs: Map<number, number>;
   /** Limits how often suspicions without an election are written to this epoch's history record. */
   doubt: Doubt<SetDoubt> | null;
 };
@@ -233,6 +235,7 @@ export const newSetRun = (nowMs: number): SetRun => ({
   requesters: [],
   alertedMs: new Map(),
   staleOffsets: null,
+  outsideSinceMs: new Map(),
   doubt: null,
 });
 

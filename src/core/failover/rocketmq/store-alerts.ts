@@ -33,7 +33,7 @@ const DISK_FULL = 'diskFull';
 const DIVERGENCES: readonly string[] = ['logDiffers', 'queuesDiffer', LOG_DAMAGED];
 
 const EMPTY_THE_STORE =
-  "Stop it, move everything but brokerIdentity out of its store directory, and start it. It then copies the master's log, and rejoins by itself.";
+  "Stop it, move everything but brokerIdentity out of its store directory, and start it. It then copies the master's log, and rejoins by itself. Under ACL 2.0, give it the master's users again with mqadmin copyUser and copyAcl.";
 
 const joined = (parts: readonly (string | null)[]): string | null =>
   parts.filter((part) => part !== null).join(' ') || null;
@@ -107,11 +107,29 @@ function slavesWithStaleOffsets(sets: SetContext, set: BrokerSet, ageMs: number,
   });
 }
 
-/** A slave gets its master's consumer offsets only once it has the master's log, so their age covers both connections. */
+/** The slaves that have run outside the sync state set for a long time, under one running master and without a known cause. */
+function longOutsiders(sets: SetContext, set: BrokerSet, now: Instant): number[] {
+  const { outsideSinceMs } = sets.run(set, now);
+  const isHeard = (broker: Broker | null): boolean =>
+    broker !== null && sets.isHeard(set, sets.refOf(set, broker), now);
+  return [...set.brokers.values()].flatMap((broker) => {
+    const { id, fork } = broker;
+    const hasOtherAlert = heardFaultOf(sets, set, broker) !== null || fork?.verdict === 'diverged';
+    if (set.syncStateSet.includes(id) || hasOtherAlert || !isHeard(broker) || !isHeard(masterBrokerOf(set))) {
+      outsideSinceMs.delete(id);
+      return [];
+    }
+    // A new leader keeps the alert of its predecessor, which has waited already.
+    const isInherited = sets.context.alerts.isInherited('brokerUnfit', aboutBrokerSet(set.key));
+    const sinceMs = outsideSinceMs.get(id) ?? (isInherited ? Number.NEGATIVE_INFINITY : now.monotonicMs);
+    outsideSinceMs.set(id, sinceMs);
+    return now.monotonicMs - sinceMs >= JOINS_WITHIN_MS ? id : [];
+  });
+}
+
 function slavesThatCannotJoin(sets: SetContext, set: BrokerSet, now: Instant): string | null {
-  const ids = slavesWithStaleOffsets(sets, set, JOINS_WITHIN_MS, now).filter(
-    (id) => !set.syncStateSet.includes(id) && set.brokers.get(id)?.fork?.verdict !== 'diverged',
-  );
+  const ids = longOutsiders(sets, set, now);
+  if (sets.context.alerts.about(aboutBrokerSet(set.key)).some(isCritical)) return null;
   if (ids.length === 0) return null;
   return (
     `In broker set ${set.name}, ${brokersText(ids)} did not catch up with master ${set.master} for at least ${JOINS_WITHIN_MS / 1_000} s. Such a broker runs, but is outside the sync state set, and is not elected. ` +
@@ -200,6 +218,18 @@ function plugInOutdated(sets: SetContext, set: BrokerSet): string | null {
   );
 }
 
+function releaseUntested(sets: SetContext, set: BrokerSet): string | null {
+  const found = [...set.brokers.values()].flatMap((broker) => {
+    const release = reportOf(sets, set, broker)?.untestedRelease;
+    return release === undefined ? [] : `RocketMQ ${release} on broker ${broker.id}`;
+  });
+  if (found.length === 0) return null;
+  return (
+    `Broker set ${set.name} runs ${found.join(', ')}. The plug-in is not tested on that release, and runs because polluxAcceptRelease names it. ` +
+    'So the promise that no acknowledged message is lost rests on your own qualification. Install a jar that is made for that release once there is one.'
+  );
+}
+
 const RULES: readonly AlertRule[] = [
   { name: 'messagesUnreadable', messageOf: messagesUnreadable },
   { name: 'electionLostMessages', messageOf: electionLostMessages },
@@ -207,6 +237,7 @@ const RULES: readonly AlertRule[] = [
   { name: 'brokerUnfit', messageOf: brokerUnfit },
   { name: 'offsetsNotCopied', messageOf: offsetsNotCopied },
   { name: 'plugInOutdated', messageOf: plugInOutdated },
+  { name: 'releaseUntested', messageOf: releaseUntested },
 ];
 
 /** Raises and clears the alerts of this file. Called on the leader only. */

@@ -6,8 +6,15 @@ import { checkClusters } from '../clusters.ts';
 import { reportRemoval } from '../rotations/reports.ts';
 import type { MetadataState, MutableMetadata } from '../state.ts';
 import { boundedEvidence, historyLines } from '../tier/history.ts';
+import { patched } from '../tier/patches.ts';
 import { brokerByAddress, isDegraded } from './broker-set-queries.ts';
-import { type Broker, type BrokerSet, type BrokerSetRecord, NO_ROLE_ID } from './broker-set-state.ts';
+import {
+  type Broker,
+  type BrokerSet,
+  type BrokerSetRecord,
+  NO_ROLE_ID,
+  READINESS_LEVEL,
+} from './broker-set-state.ts';
 import { checkAddress, checkSetName, markBrokersChanged } from './registration-rules.ts';
 
 /**
@@ -196,4 +203,17 @@ export function learnBroker(
   const learned = { ...broker, haAddress, site: site ?? broker.site };
   const after = { ...set, brokers: new Map(set.brokers).set(broker.id, learned) };
   changeBrokerSet(store, { ...after, degraded: isDegraded(after) });
+}
+
+/**
+ * A broker that registers anew may have restarted with other settings, so predictions must not rely on those that were read
+ * before. The plug-in reports `minInSyncReplicas` in every heartbeat, and enforces the rest.
+ */
+export function forgetSettings(store: MutableMetadata, name: GroupName, address: string): void {
+  const set = store.brokerSets.get(name);
+  const broker = set === undefined ? null : brokerByAddress(set, address);
+  if (set === undefined || broker === null || store.featureLevel < READINESS_LEVEL) return;
+  if (broker.hasPlugIn || broker.minInSyncReplicas === undefined) return;
+  const unread = patched(broker, { minInSyncReplicas: null });
+  changeBrokerSet(store, { ...set, brokers: new Map(set.brokers).set(broker.id, unread) });
 }

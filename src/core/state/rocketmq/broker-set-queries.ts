@@ -186,3 +186,6 @@ export const dropsSlavesUnasked = (
   { registrations }: Pick<MetadataState, 'registrations'>,
   { address, hasPlugIn }: Broker,
 ): boolean => !hasPlugIn && (registrations.get(address)?.version ?? 0) >= FIRST_RELEASE_THAT_DROPS_SLAVES;
+
+export const allHavePlugIn = ({ brokers }: BrokerSet): boolean =>
+  [...brokers.values()].every(({ hasPlugIn }) => hasPlugIn);

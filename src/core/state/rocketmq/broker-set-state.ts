@@ -5,6 +5,7 @@
  * here.
  */
 import { z } from 'zod';
+import { LOCKOUT_CAUSES } from '../../broker-config/acl.ts';
 import { MAX_EPOCH } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { offsetSetShape } from '../settled-offsets.ts';
@@ -38,6 +39,9 @@ export const PLUG_IN_LEVEL = 10;
 
 /** The feature level from which the tier keeps each set's floor, and records which epochs are unclean. */
 export const FLOOR_LEVEL = 11;
+
+/** The feature level from which the tier records what a broker would lack as the master. */
+export const READINESS_LEVEL = 11;
 
 /** The limits of the releases below {@link REGISTRATIONS_LEVEL}. */
 export const EARLIER_LIMITS = {
@@ -78,6 +82,31 @@ export const brokerSettingsSchema = z.strictObject({
   /** The broker's `channelExpiredTimeout`: how long it keeps a consumer that sends no heartbeats. */
   channelExpiredMs: countSchema,
 });
+
+const lackedNamesSchema = z.strictObject({
+  count: z.int().min(1),
+  named: z.array(textSchema).max(LIMITS.lackedNamesPerBroker),
+});
+export type LackedNames = Replicated<typeof lackedNamesSchema>;
+
+/** What the governance worker has found that a broker would lack as the master; see `readiness.ts`. */
+export const recordedGapsSchema = z.strictObject({
+  /** The ACL users that the set has served, and this broker would refuse. They stay recorded if it is elected. */
+  lockouts: z
+    .array(z.strictObject({ user: textSchema, cause: z.enum(LOCKOUT_CAUSES) }))
+    .min(1)
+    .max(LIMITS.lockoutsPerBroker)
+    .optional(),
+  /** The broker has ACL, and the master has none. */
+  hasAclAlone: z.literal(true).optional(),
+  topics: lackedNamesSchema.optional(),
+  groups: lackedNamesSchema.optional(),
+  /** Set only if the disk of the commit log is nearly full. */
+  diskPercent: z.int().min(0).max(100).optional(),
+  /** The broker's refusal of a request that its master answers. */
+  unread: textSchema.optional(),
+});
+export type RecordedGaps = Replicated<typeof recordedGapsSchema>;
 
 /** The point from which a slave's log may differ from its master's; see `forks.ts`. */
 const forkSchema = z.strictObject({
@@ -138,6 +167,7 @@ const brokerSchema = z.strictObject({
   /** Absent until the broker's settings have been read. */
   settings: brokerSettingsSchema.optional(),
   fork: forkSchema.optional(),
+  gaps: recordedGapsSchema.optional(),
 });
 export type Broker = Replicated<typeof brokerSchema>;
 

@@ -31,6 +31,8 @@ import {
   brokerSettingsSchema,
   controllerIdSchema,
   PLUG_IN_LEVEL,
+  READINESS_LEVEL,
+  recordedGapsSchema,
   registerCheckCodeSchema,
   siteOrNoneSchema,
 } from './broker-set-state.ts';
@@ -167,7 +169,7 @@ function without(set: BrokerSet, brokers: BrokerSet['brokers']): BrokerSet {
   return { ...left, degraded: isDegraded(left) };
 }
 
-/** Records whether a broker runs the plug-in, and its settings. A field that is left out stays, and null removes it. */
+/** Records whether a broker runs the plug-in, its settings, and its gaps. A field that is left out stays, and null removes it. */
 const brokerSetNoteBrokerSchema = z.strictObject({
   type: z.literal('brokerSet.noteBroker'),
   name: groupNameSchema,
@@ -175,11 +177,19 @@ const brokerSetNoteBrokerSchema = z.strictObject({
   hasPlugIn: z.literal(true).nullish(),
   minInSyncReplicas: countSchema.nullish(),
   settings: brokerSettingsSchema.optional(),
+  gaps: recordedGapsSchema.nullish(),
 });
 
 function brokerSetNoteBroker(
   store: MutableMetadata,
-  { name, brokerId, hasPlugIn, minInSyncReplicas, settings }: Replicated<typeof brokerSetNoteBrokerSchema>,
+  {
+    name,
+    brokerId,
+    hasPlugIn,
+    minInSyncReplicas,
+    settings,
+    gaps,
+  }: Replicated<typeof brokerSetNoteBrokerSchema>,
 ): Result<null> {
   const found = requireBrokerSet(store, name);
   if (!found.ok) return found;
@@ -187,13 +197,16 @@ function brokerSetNoteBroker(
   const broker = set.brokers.get(brokerId);
   if (broker === undefined)
     return refused('invalidReplicas', `${name} has no broker ${brokerId}.`, { field: 'brokerId' });
-  const noted = patched(broker, { hasPlugIn, minInSyncReplicas, settings });
+  const noted = patched(broker, { hasPlugIn, minInSyncReplicas, settings, gaps });
   changeBrokerSet(store, { ...set, brokers: new Map(set.brokers).set(brokerId, noted) });
   return accepted(null);
 }
 
 export const BROKER_COMMANDS = [
-  commandRule(brokerSetNoteBrokerSchema, brokerSetNoteBroker, 'nothing', { command: PLUG_IN_LEVEL }),
+  commandRule(brokerSetNoteBrokerSchema, brokerSetNoteBroker, 'nothing', {
+    command: PLUG_IN_LEVEL,
+    fields: { gaps: READINESS_LEVEL },
+  }),
   commandRule(brokerSetRegisterBrokerSchema, brokerSetRegisterBroker, 'nothing'),
   commandRule(brokerSetApplyIdSchema, brokerSetApplyId, 'nothing'),
   commandRule(brokerSetCleanSchema, brokerSetClean, 'nothing', {

@@ -67,7 +67,8 @@ export function predictWrites(set: BrokerSet, master: Broker, members: readonly 
     const detail = `the policy ${set.policy} is ${isShort ? 'not met' : 'met'} with ${brokersText(members)} in sync`;
     return { state: isShort ? 'degraded' : 'met', detail, command: null };
   }
-  if (minInSyncReplicasOf(set, master) === null) {
+  // The value of an earlier master, or of this broker before its restart, would only be a guess.
+  if (master.minInSyncReplicas === undefined) {
     const detail = `broker ${master.id} has no slave, and pollux has not read whether its minInSyncReplicas allows writes then`;
     return { state: 'unknown', detail, command: null };
   }

@@ -4,7 +4,7 @@ import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
 import type { MutableMetadata } from '../state.ts';
 import { countSchema, groupNameSchema, type Replicated } from '../state-parts.ts';
-import { learnBroker } from './broker-set-changes.ts';
+import { forgetSettings, learnBroker } from './broker-set-changes.ts';
 import {
   alikeTopicsSchema,
   brokerAddressSchema,
@@ -66,6 +66,7 @@ function registrationSet(store: MutableMetadata, command: RegistrationSet): Resu
     command.enableActingMaster ?? false,
   );
   learnBroker(store, name, address, { haAddress, site });
+  if (kept === undefined) forgetSettings(store, name, address);
   if (!isAuthor) return accepted(null);
   putTopics(store, name, command.topics);
   putStaticTopics(store, command.name, command.staticTopics);

@@ -20,7 +20,9 @@ export function plugInReportIn(call: RemotingCall): PlugInReport {
   const fault = faultIn(fields);
   const offsetsAgeMs = wholeIn(fields, 'polluxOffsetsAgeMs');
   const unreadableMs = wholeIn(fields, 'polluxUnreadableMs');
+  const untestedRelease = /^[\w.]{1,32}$/.exec(textIn(fields, 'polluxUntestedRelease'))?.[0];
   return {
+    ...(untestedRelease !== undefined && { untestedRelease }),
     ...(fault !== null && { fault }),
     ...(isMarked(call) && !fields.has('polluxRevision') && { isOutdated: true }),
     ...(offsetsAgeMs !== null && offsetsAgeMs >= 0 && { offsetsAgeMs }),

@@ -42,7 +42,7 @@ function refusesNoMember(world: BrokerTier): void {
     .filter(({ reason }) => reason === 'masterLost' || reason === 'masterBack')
     .flatMap(({ candidates }) => candidates);
   assert.deepEqual(
-    members.filter(({ detail }) => detail.startsWith('it lacks')),
+    members.filter(({ detail }) => detail.startsWith('it lacks at least')),
     [],
   );
 }

@@ -74,7 +74,7 @@ test('a set whose last member has a fault pages with that fault, and only --unsa
   staysWithoutMaster(world);
   assert.match(
     world.alertOf('masterless') ?? '',
-    /one of 1, 2 is back.* Broker 3 cannot be elected: .*diskFull/,
+    /broker 1 or broker 2 is back.* Broker 3 cannot be elected: .*diskFull/,
   );
   const refusal = world.elect(3);
   assert.match(
@@ -144,7 +144,7 @@ for (const [name, traits] of [
     staysWithoutMaster(world);
     assert.match(
       world.alertOf('masterless') ?? '',
-      /one of 1, 2 .* Broker 3 cannot be elected: it lacks at least/,
+      /broker 1 or broker 2 .* Broker 3 cannot be elected: it lacks at least/,
     );
     assert.ok(!world.elect(3).ok);
     world.broker(2).restart();

@@ -29,6 +29,8 @@ export function runningSet(
   const world = new BrokerTier(sites, seed, COARSE_TICK_MS).with(traits).begin();
   const { minInSyncReplicas, countedCopies: fixedCopies } = world.broker(1);
   world.commit({ type: 'brokerSet.noteWrites', name: NAME, minInSyncReplicas, fixedCopies });
+  for (const { id: brokerId } of world.brokers)
+    world.commit({ type: 'brokerSet.noteBroker', name: NAME, brokerId, minInSyncReplicas });
   return world;
 }
 

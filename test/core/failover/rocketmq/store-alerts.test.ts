@@ -92,13 +92,19 @@ test('a running slave that cannot join for a minute is a warning', () => {
   const world = runningSet(PLUG_IN);
   world.broker(2).follows = null;
   world.until(() => !world.set.syncStateSet.includes(2), 'dropped');
-  world.broker(2).report = { offsetsAgeMs: 59_000 };
-  world.run(2_000);
+  // Its consumer offsets are fresh, so nothing but its absence from the sync state set shows the fault.
+  world.run(58_000);
   assert.deepEqual(raised(world), []);
-  world.broker(2).report = { offsetsAgeMs: 60_000 };
-  world.run(2_000);
+  world.run(3_000);
   assert.deepEqual(raised(world), ['brokerUnfit warning']);
   assert.match(world.alertOf('brokerUnfit') ?? '', /broker 2 did not catch up with master 1.*client port/);
+});
+
+test('an accepted release is a notice', () => {
+  const world = runningSet(PLUG_IN);
+  world.broker(2).report = { untestedRelease: '5.6.0' };
+  world.run(2_000);
+  assert.match(world.alertOf('releaseUntested') ?? '', /RocketMQ 5\.6\.0 on broker 2.*polluxAcceptRelease/);
 });
 
 test('stale consumer offsets raise nothing while an outage explains them', () => {

@@ -254,10 +254,10 @@ function hasEnoughSlaves(set: BrokerSet): boolean {
   return predictWrites(set, master, set.syncStateSet).state !== 'blocked';
 }
 
-/** The prediction in the form of a plan. That form has no `unknown`, so the plan then shows the worse case. */
+/** The prediction in the form of a plan. */
 function outlookOf(set: BrokerSet, master: Broker, members: readonly number[]): PolicyOutlook {
   const { state, detail } = predictWrites(set, master, members);
   if (state === 'met' || state === 'degraded') return { state, waitCount: members.length - 1, detail };
-  const verdict = state === 'blocked' ? 'writes stop' : 'writes may stop';
-  return { state: 'blocked', waitCount: null, detail: `${verdict}, because ${detail}` };
+  if (state === 'blocked') return { state, waitCount: null, detail: `writes stop, because ${detail}` };
+  return { state: 'blocked', waitCount: null, detail: `writes may stop, because ${detail}`, isUnknown: true };
 }
