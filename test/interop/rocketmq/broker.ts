@@ -7,7 +7,7 @@ import { advisedLines, PERIODS } from '../../../src/core/broker-config/advised.t
 import { parseRelease, RECOMMENDED_RELEASE } from '../../../src/core/broker-config/releases.ts';
 import type { Host } from '../../support/sites.ts';
 import { type BrokerExtras, CLUSTER, type Idc, type Settings } from './ground.ts';
-import { BROKER_HOOK, type Jars, VERSIONS } from './jars.ts';
+import { BROKER_HOOK, brokerClassPathOf, type Jars, RELEASE_ON_TRIAL, VERSIONS } from './jars.ts';
 import { JavaProcess } from './java-process.ts';
 
 export const BROKER_PORT = 10_911;
@@ -97,6 +97,12 @@ function storeIdleTopics(storeDirectory: string, count: number): void {
   writeFileSync(join(storeDirectory, 'config', 'topics.json'), JSON.stringify({ topicConfigTable }));
 }
 
+function releaseOf({ release, version, hasPlugIn }: BrokerPlace): string {
+  if (release !== undefined) return release;
+  if (RELEASE_ON_TRIAL === undefined || hasPlugIn !== true || version !== 'newest') return VERSIONS[version];
+  return brokerClassPathOf(RELEASE_ON_TRIAL);
+}
+
 export class Broker {
   readonly host: Host;
   readonly place: BrokerPlace;
@@ -137,6 +143,7 @@ export class Broker {
       ...advisedFor(place),
       ...housekeepingOf(place),
       ...SMALL,
+      ...(RELEASE_ON_TRIAL !== undefined && { polluxAcceptRelease: RELEASE_ON_TRIAL }),
       ...(typeof further === 'function' ? further(position) : further),
     };
     for (const [path, text] of Object.entries(place.files ?? {})) {
@@ -150,7 +157,7 @@ export class Broker {
     const hasCurrentJar = formerJar === undefined && (place.hasHook || place.hasPlugIn);
     this.#process = new JavaProcess(host, {
       jars,
-      version: place.release ?? VERSIONS[place.version],
+      version: releaseOf(place),
       main: 'org.apache.rocketmq.broker.BrokerStartup',
       parameters: ['-c', this.configFile],
       classes: hasCurrentJar ? BROKER_HOOK : join(this.libFolder, '*'),

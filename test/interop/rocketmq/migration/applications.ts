@@ -1,12 +1,12 @@
 /**
- * Stock clients with an ACL account and RocketMQ's default poll for routes. A producer and a push consumer run throughout
- * the migration. A second consumer group runs only now and then, so it has a backlog whenever its set changes.
+ * Stock clients with an ACL account. A producer and a push consumer run throughout
+ * a page. A second consumer group runs only now and then, so it has a backlog whenever its set changes.
  */
 import assert from 'node:assert/strict';
 import { eventually } from '../../../support/eventually.ts';
 import { progress } from '../../progress.ts';
 import type { Agent, Got, Sent } from '../agent.ts';
-import { CLUSTER, MOVED_SET, STOCK } from './stock-cluster.ts';
+import { CLUSTER } from './hosts.ts';
 
 const TOPIC = 'orders';
 const ACCOUNT = { name: 'shop', secret: 'the-secret-of-the-shop' };
@@ -16,7 +16,6 @@ const ENOUGH_SENDS = 20;
 
 export const CLIENT_PROPERTIES = {
   'agent.account': `${ACCOUNT.name}:${ACCOUNT.secret}`,
-  'agent.pollMs': 30_000,
   // A busy machine must not fail a send. The test prints the slowest one.
   'agent.sendTimeoutMs': 15_000,
   'rocketmq.client.rebalance.waitInterval': 5_000,
@@ -28,24 +27,35 @@ type Message = Sent & { readonly id: string };
 
 const idOf = ({ of, n }: Pick<Got, 'of' | 'n'>): string => `${of} ${n}`;
 
-export async function createTopicAndAccount(admin: Agent): Promise<void> {
-  const { name, secret } = ACCOUNT;
+async function changeCluster(
+  admin: Agent,
+  nameServers: string,
+  command: string,
+  ...words: string[]
+): Promise<void> {
+  const printed = await admin.mqadmin(command, '-n', nameServers, '-c', CLUSTER, ...words);
+  assert.ok(printed.includes('success') && !printed.includes('SubCommandException'), printed);
+}
+
+export async function createTopic(admin: Agent, nameServers: string, sets: readonly string[]): Promise<void> {
   // A broker registers a moment after its start, and mqadmin changes only the masters that have.
-  await eventually('both masters have registered', async () => {
-    const printed = await admin.mqadmin('clusterList', '-n', STOCK);
-    return /broker-a +0 /.test(printed) && /broker-b +0 /.test(printed);
+  await eventually('all masters have registered', async () => {
+    const printed = await admin.mqadmin('clusterList', '-n', nameServers);
+    return sets.every((set) => new RegExp(`${set} +0 `).test(printed));
   });
-  for (const [command = '', ...words] of [
-    ['updateTopic', '-t', TOPIC, '-r', '4', '-w', '4'],
-    ['createUser', '-u', name, '-p', secret, '-t', 'Normal'],
-    ['createAcl', '-s', `User:${name}`, '-r', `Topic:${TOPIC},Group:*`, '-a', 'Pub,Sub,Get', '-d', 'Allow'],
-  ]) {
-    const printed = await admin.mqadmin(command, '-n', STOCK, '-c', CLUSTER, ...words);
-    assert.ok(printed.includes('success') && !printed.includes('SubCommandException'), printed);
-  }
-  await eventually('both sets have the topic', async () =>
-    /broker-a.*broker-b|broker-b.*broker-a/.test(JSON.stringify(await admin.ask('route', STOCK, TOPIC))),
-  );
+  await changeCluster(admin, nameServers, 'updateTopic', '-t', TOPIC, '-r', '4', '-w', '4');
+  await eventually('all sets have the topic', async () => {
+    const printed = await admin.mqadmin('topicRoute', '-n', nameServers, '-t', TOPIC);
+    return sets.every((set) => printed.includes(set));
+  });
+}
+
+/** Only the brokers that have registered get the account. */
+export async function createAccount(admin: Agent, nameServers: string): Promise<void> {
+  const { name, secret } = ACCOUNT;
+  await changeCluster(admin, nameServers, 'createUser', '-u', name, '-p', secret, '-t', 'Normal');
+  const rights = ['-r', `Topic:${TOPIC},Group:*`, '-a', 'Pub,Sub,Get', '-d', 'Allow'];
+  await changeCluster(admin, nameServers, 'createAcl', '-s', `User:${name}`, ...rights);
 }
 
 export class Applications {
@@ -62,12 +72,12 @@ export class Applications {
     await former?.agent.ask('close', former.name);
   }
 
-  /** Waits until the set that moves has acknowledged further messages, and the running consumer has all messages so far. */
-  async useMovedSet(when: string): Promise<void> {
+  /** Waits until the set has acknowledged further messages, and the running consumer has all messages so far. */
+  async useSet(name: string, when: string): Promise<void> {
     const sinceMs = Date.now();
-    const isNew = ({ set, atMs }: Sent): boolean => set === MOVED_SET && atMs > sinceMs;
+    const isNew = ({ set, atMs }: Sent): boolean => set === name && atMs > sinceMs;
     await eventually(
-      `${MOVED_SET} takes messages ${when}`,
+      `${name} takes messages ${when}`,
       () => this.sent().filter(isNew).length >= ENOUGH_SENDS,
     );
     await this.#awaitHandlers(this.#deployments, this.sent(), `the running consumer ${when}`);
@@ -75,11 +85,17 @@ export class Applications {
   }
 
   /** Runs the second group until it has all messages so far. */
-  async runBatch(when: string): Promise<void> {
-    const run = { name: `batch ${when}`, agent: this.#current().agent };
+  runBatch(when: string): Promise<void> {
+    return this.keepBatchRunning(() =>
+      this.#awaitHandlers(this.#batchRuns, this.sent(), `the second group ${when}`),
+    );
+  }
+
+  async keepBatchRunning(work: () => Promise<void>): Promise<void> {
+    const run = { name: `batch ${this.#batchRuns.length}`, agent: this.#current().agent };
     this.#batchRuns.push(run);
     await run.agent.join(run.name, { group: 'batch', topic: TOPIC, style: 'together', allocation: 'stock' });
-    await this.#awaitHandlers(this.#batchRuns, this.sent(), `the second group ${when}`);
+    await work();
     await run.agent.ask('close', run.name);
   }
 

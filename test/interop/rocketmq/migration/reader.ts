@@ -1,5 +1,5 @@
 /**
- * The reader of the migration page: one bash at a host, which runs the page's `sh` blocks in their order. Every command has
+ * The reader of the manual: one bash at a host, which runs a page's `sh` blocks in their order. Every command has
  * to succeed, and each block has to print what its `# prints` comments say.
  */
 import assert from 'node:assert/strict';
@@ -11,8 +11,6 @@ import { eventually, WAIT_LIMIT_MS } from '../../../support/eventually.ts';
 import type { Host } from '../../../support/sites.ts';
 import { progress } from '../../progress.ts';
 
-export const PAGE = readText('docs/guides/from-rocketmq.md');
-
 const BLOCK_DONE = '--- end of block ---';
 /** One block may start several JVMs, one after the other. */
 const BLOCK_LIMIT_MS = 2 * WAIT_LIMIT_MS;
@@ -21,7 +19,8 @@ const SHOWN_CHARACTERS = 4_000;
 export class Reader {
   readonly #folder: string;
   readonly #shell: ChildProcess;
-  readonly #blocks: CodeBlock[] = codeBlocksOf(PAGE);
+  #blocks: CodeBlock[] = [];
+  readonly #followed = new Set<string>();
   #printed = '';
 
   /** `folder` is the working directory, and gets the transcript `reader.log`. */
@@ -39,10 +38,20 @@ export class Reader {
     });
   }
 
+  /** Goes on at the top of a page, or reads only the section with this heading. */
+  open(page: string, heading?: string): void {
+    const text = readText(page);
+    const section = text.split(/^## /m).find((part) => part.startsWith(`${heading}\n`));
+    this.#blocks = codeBlocksOf(
+      heading === undefined ? text : (section ?? assert.fail(`${page} lacks ${heading}`)),
+    );
+  }
+
   /** Takes the next block from the page, for the caller to carry out. It has to contain `text`. */
   take(text: string): string {
     const { code } = this.#blocks.shift() ?? assert.fail(`the page has no further block with ${text}`);
     assert.ok(code.includes(text), `the page's next block lacks ${text}:\n${code}`);
+    this.#followed.add(code);
     return code;
   }
 
@@ -51,9 +60,14 @@ export class Reader {
     for (;;) {
       const { code, language } = this.#blocks.shift() ?? assert.fail(`no further block has ${text}`);
       assert.equal(language, 'sh', code);
+      this.#followed.add(code);
       await this.run(code);
       if (code.includes(text)) return;
     }
+  }
+
+  async followToEnd(): Promise<void> {
+    while (this.#blocks.length > 0) await this.followThrough('');
   }
 
   /** Returns what the commands have printed, on either stream. */
@@ -75,8 +89,8 @@ export class Reader {
     return this.#printed;
   }
 
-  /** The blocks that have not been taken or run. */
-  remaining(): readonly string[] {
-    return this.#blocks.map(({ code }) => code);
+  /** The blocks of the page that have not been taken or run. */
+  unfollowedIn(page: string): readonly string[] {
+    return codeBlocksOf(readText(page)).flatMap(({ code }) => (this.#followed.has(code) ? [] : code));
   }
 }

@@ -1,23 +1,25 @@
 /**
- * The commands `mqadmin`, `ssh` and `scp` of the migration page. Each is a script that passes its words to this process
+ * The commands `mqadmin`, `ssh` and `scp` of the manual's pages. Each is a script that passes its words to this process
  * through a Unix socket. `mqadmin` is RocketMQ's own, but runs in a JVM that is already there.
  */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { createServer, type Server } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { run } from '../../../support/tarball.ts';
 import { progress } from '../../progress.ts';
 import type { Agent } from '../agent.ts';
-import type { BrokerHost, StockCluster } from './stock-cluster.ts';
+import type { BrokerHost } from './hosts.ts';
 
 const ROCKETMQ_HOME = '/opt/rocketmq';
 
 type StandIn = (words: readonly string[]) => Promise<string>;
 
-function standInsOf({ brokers }: StockCluster, admin: Agent, folder: string): Record<string, StandIn> {
+type Brokers = ReadonlyMap<string, BrokerHost>;
+
+function standInsOf(brokers: Brokers, admin: Agent, folder: string): Record<string, StandIn> {
   const brokerAt = (address: string): BrokerHost =>
     brokers.get(address) ?? assert.fail(`${address} is no broker`);
   const localPath = (word: string): string => {
@@ -26,7 +28,17 @@ function standInsOf({ brokers }: StockCluster, admin: Agent, folder: string): Re
   };
   return {
     mqadmin: (words) => admin.mqadmin(...words),
-    scp: (words) => run(folder, 'cp', ...words.map(localPath)),
+    scp: async (words) => {
+      const printed = await run(folder, 'cp', ...words.map(localPath));
+      // On real hosts the paths are the same, but here a file that a broker has rewritten names that broker's own folder.
+      const [address = '', path = ''] = words.at(-1)?.split(':') ?? [];
+      if (path.endsWith('.conf')) {
+        const { configFile, home } = brokerAt(address);
+        const homes = new RegExp([...brokers.values()].map((broker) => broker.home).join('|'), 'g');
+        writeFileSync(configFile, readFileSync(configFile, 'utf8').replace(homes, home));
+      }
+      return printed;
+    },
     ssh: async ([address = '', ...words]) => {
       const { home, process } = brokerAt(address);
       const command = words.join(' ');
@@ -41,8 +53,8 @@ function standInsOf({ brokers }: StockCluster, admin: Agent, folder: string): Re
 }
 
 /** Writes the scripts into `bin` of the reader's folder. */
-export async function serveStandIns(cluster: StockCluster, admin: Agent, folder: string): Promise<Server> {
-  const standIns = standInsOf(cluster, admin, folder);
+export async function serveStandIns(brokers: Brokers, admin: Agent, folder: string): Promise<Server> {
+  const standIns = standInsOf(brokers, admin, folder);
   const socket = join(folder, 'stand-ins.socket');
   mkdirSync(join(folder, 'bin'), { recursive: true });
   for (const name of Object.keys(standIns)) {

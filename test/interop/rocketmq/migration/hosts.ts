@@ -1,9 +1,6 @@
-/**
- * What the migration page starts from, at the page's own addresses: a stock name server, the set `broker-a` with a master
- * and a slave, the set `broker-b` with only a master, and a host for the third broker. All brokers have ACL 2.0.
- */
-import { mkdirSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+/** The hosts of the manual's pages, at the pages' own addresses. Each broker runs the jars in its own `lib`, and has ACL 2.0. */
+import { mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import type { Host, Sites } from '../../../support/sites.ts';
 import { propertiesOf, SMALL } from '../broker.ts';
 import type { Settings } from '../ground.ts';
@@ -13,19 +10,11 @@ import { JavaProcess } from '../java-process.ts';
 export const CLUSTER = 'DefaultCluster';
 export const MOVED_SET = 'broker-a';
 export const STOCK = '10.1.0.6:9876';
+export const NODES = { 'pollux-a': '10.1.0.5', 'pollux-b': '10.2.0.5', 'pollux-w': '10.3.0.5' } as const;
+export const NODE_LIST = Object.values(NODES)
+  .map((address) => `${address}:9876`)
+  .join(';');
 export const ADMINISTRATOR = { accessKey: 'administrator', secretKey: 'THE-SECRET-KEY' };
-export const HOSTS = {
-  master: '10.1.0.11',
-  slave: '10.2.0.11',
-  third: '10.1.0.12',
-  other: '10.2.0.21',
-} as const;
-
-const FIXED_ROLES: Readonly<Record<string, Settings>> = {
-  [HOSTS.master]: { brokerName: MOVED_SET, brokerId: 0, brokerRole: 'ASYNC_MASTER' },
-  [HOSTS.slave]: { brokerName: MOVED_SET, brokerId: 1, brokerRole: 'SLAVE' },
-  [HOSTS.other]: { brokerName: 'broker-b', brokerId: 0, brokerRole: 'ASYNC_MASTER' },
-};
 
 const AUTH = 'org.apache.rocketmq.auth';
 const SHARED_SETTINGS = {
@@ -56,11 +45,10 @@ export type BrokerHost = {
   readonly process: JavaProcess;
 };
 
-export type StockCluster = {
-  readonly nameServer: JavaProcess;
-  /** By address. */
-  readonly brokers: ReadonlyMap<string, BrokerHost>;
-};
+/** `release` names a class path of `Jars`. A host without `settings` has no `broker.conf` yet. */
+export type HostPlan = { readonly release: string; readonly settings?: Settings };
+
+export type Place = { readonly sites: Sites; readonly jars: Jars; readonly directory: string };
 
 /** The address exists only inside the test's network namespaces, which have no way out. */
 export async function hostAt(sites: Sites, address: string): Promise<Host> {
@@ -69,27 +57,31 @@ export async function hostAt(sites: Sites, address: string): Promise<Host> {
   return host;
 }
 
+/** Fills a folder as the `lib` of an unpacked release is filled. */
+export function linkRelease(jars: Jars, release: string, lib: string): void {
+  mkdirSync(lib, { recursive: true });
+  for (const jar of jars.classPath(release).split(':')) symlinkSync(jar, join(lib, basename(jar)));
+}
+
 async function placeBroker(
-  sites: Sites,
-  jars: Jars,
-  directory: string,
+  place: Place,
   address: string,
+  { release, settings }: HostPlan,
 ): Promise<BrokerHost> {
-  const home = join(directory, address);
-  for (const folder of ['conf', 'lib']) mkdirSync(join(home, folder), { recursive: true });
+  const home = join(place.directory, address);
+  mkdirSync(join(home, 'conf'), { recursive: true });
+  linkRelease(place.jars, release, join(home, 'lib'));
   const configFile = join(home, 'conf/broker.conf');
-  const role = FIXED_ROLES[address];
-  if (role !== undefined)
+  if (settings !== undefined)
     writeFileSync(
       configFile,
-      propertiesOf({ ...role, brokerIP1: address, brokerIP2: address, ...SHARED_SETTINGS }),
+      propertiesOf({ brokerIP1: address, brokerIP2: address, ...SHARED_SETTINGS, ...settings }),
     );
-  const process = new JavaProcess(await hostAt(sites, address), {
-    jars,
-    version: VERSIONS.newest,
+  const process = new JavaProcess(await hostAt(place.sites, address), {
+    jars: { ...place.jars, classPath: () => join(home, 'lib/*') },
+    version: release,
     main: 'org.apache.rocketmq.broker.BrokerStartup',
     parameters: ['-c', configFile],
-    classes: join(home, 'lib/*'),
     properties: { 'tls.server.mode': 'disabled' },
     home,
     says: 'boot success',
@@ -97,8 +89,19 @@ async function placeBroker(
   return { home, configFile, process };
 }
 
-export async function startStockCluster(sites: Sites, jars: Jars, directory: string): Promise<StockCluster> {
-  const nameServer = new JavaProcess(await hostAt(sites, '10.1.0.6'), {
+/** Returns the hosts by address. No broker runs yet. */
+export async function placeBrokers(
+  place: Place,
+  plans: Readonly<Record<string, HostPlan>>,
+): Promise<ReadonlyMap<string, BrokerHost>> {
+  const brokers = new Map<string, BrokerHost>();
+  for (const [address, plan] of Object.entries(plans))
+    brokers.set(address, await placeBroker(place, address, plan));
+  return brokers;
+}
+
+export async function placeStockNameServer({ sites, jars, directory }: Place): Promise<JavaProcess> {
+  return new JavaProcess(await hostAt(sites, '10.1.0.6'), {
     jars,
     version: VERSIONS.newest,
     main: 'org.apache.rocketmq.namesrv.NamesrvStartup',
@@ -106,10 +109,4 @@ export async function startStockCluster(sites: Sites, jars: Jars, directory: str
     home: join(directory, 'name-server'),
     says: 'boot success',
   });
-  const brokers = new Map<string, BrokerHost>();
-  for (const address of Object.values(HOSTS))
-    brokers.set(address, await placeBroker(sites, jars, directory, address));
-  await nameServer.start();
-  await Promise.all(Object.keys(FIXED_ROLES).map((address) => brokers.get(address)?.process.start()));
-  return { nameServer, brokers };
 }
