@@ -6,14 +6,13 @@ import { lineList } from './terminal.ts';
  * while no send arrives, so its figures alone would look healthy.
  */
 export async function failingSendsText(
-  { client, cluster, paint }: Invocation,
-  isShown: (topic: string) => boolean,
+  { client, paint }: Invocation,
+  isShown: (cluster: string, topic: string) => boolean,
 ): Promise<string> {
   const answer = await client.call('alertList', { query: {} });
   const warnings = (answer.ok ? answer.value.alerts : [])
     .filter(
-      ({ name, subject }) =>
-        name === 'sendsFail' && subject?.cluster === cluster && isShown(subject.topic ?? ''),
+      ({ name, subject }) => name === 'sendsFail' && isShown(subject?.cluster ?? '', subject?.topic ?? ''),
     )
     .map(({ message }) => `${paint.warning('warning:')} ${message}`);
   return warnings.length === 0 ? '' : `${lineList(warnings)}\n\n`;

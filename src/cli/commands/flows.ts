@@ -11,7 +11,7 @@ import {
   rateText,
   retriesText,
 } from '../../core/primitives/backlog-causes.ts';
-import { commandLine } from '../../core/primitives/command-line.ts';
+import { commandLine, DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
 import { counted, durationText } from '../../core/primitives/figure-text.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
 import { memberTable, offsetTable } from '../../reports/details.ts';
@@ -70,35 +70,35 @@ const figureCells = (paint: Paint, figures: Figures): string[] => [
   painted(paint, figures.cause, causeWords(figures)),
 ];
 
-/** The column of ages appears only if a row is old. */
-function tableWithAges<Row extends { readonly sampledMsAgo: number }>(
+/** The column of clusters appears only if a row is outside the default cluster, and that of ages only if a row is old. */
+function sampledTable<Row extends { readonly cluster: string; readonly sampledMsAgo: number }>(
   paint: Paint,
   headings: readonly string[],
   rows: readonly Row[],
   cellsOf: (row: Row) => string[],
 ): string {
-  if (!rows.some(isOldSample)) return table(paint, headings, rows.map(cellsOf));
+  const hasClusters = rows.some(({ cluster }) => cluster !== DEFAULT_CLUSTER);
+  const hasAges = rows.some(isOldSample);
   const ageOf = (row: Row): string =>
     isOldSample(row) ? paint.warning(`${durationText(row.sampledMsAgo)} ago`) : '';
   return table(
     paint,
-    [...headings, 'SAMPLED'],
-    rows.map((row) => [...cellsOf(row), ageOf(row)]),
+    [...(hasClusters ? ['CLUSTER'] : []), ...headings, ...(hasAges ? ['SAMPLED'] : [])],
+    rows.map((row) => [
+      ...(hasClusters ? [row.cluster] : []),
+      ...cellsOf(row),
+      ...(hasAges ? [ageOf(row)] : []),
+    ]),
   );
 }
 
 function listText(paint: Paint, rows: readonly FlowAnswer[]): string {
-  const shown = tableWithAges(
-    paint,
-    ['TOPIC', 'CONSUMER GROUP', 'OWNER', ...FIGURE_HEADINGS],
-    rows,
-    (row) => [
-      row.topic,
-      row.consumerGroup,
-      row.owner ?? '',
-      ...figureCells(isOldSample(row) ? { ...paint, good: paint.warning } : paint, row),
-    ],
-  );
+  const shown = sampledTable(paint, ['TOPIC', 'CONSUMER GROUP', 'OWNER', ...FIGURE_HEADINGS], rows, (row) => [
+    row.topic,
+    row.consumerGroup,
+    row.owner ?? '',
+    ...figureCells(isOldSample(row) ? { ...paint, good: paint.warning } : paint, row),
+  ]);
   const worst = rows.find(({ cause, lostIdc }) => isFault(cause) || lostIdc !== undefined);
   if (worst === undefined) return shown;
   const { cluster, topic, consumerGroup, causeText } = worst;
@@ -189,7 +189,7 @@ function detailText(paint: Paint, flow: FlowDetailAnswer): string {
 const shareText = (share: number | null): string => (share === null ? '' : `${Math.round(share * 100)} %`);
 
 function ratesText(paint: Paint, topics: readonly TopicRateAnswer[]): string {
-  const shown = tableWithAges(
+  const shown = sampledTable(
     paint,
     ['TOPIC', 'OWNER', 'WRITTEN', 'MEAN SIZE', 'QUEUES', 'LARGEST SHARE', 'HOT KEY'],
     topics,
@@ -231,9 +231,10 @@ function listOutcome(answer: Pick<AnswerOf<'flowList'>, 'leftOff' | 'problems'>,
 async function show(invocation: Invocation, topic: string | undefined, options: Options): Promise<Outcome> {
   const { client, cluster, paint } = invocation;
   const { consumerGroup, rates, application, owner, businessLine } = options;
-  const query = { cluster, topic, application, owner, businessLine, limit: options.limit?.toString() };
-  // Without --cluster, the answer also covers RocketMQ's clusters, whatever their names are.
-  const ofCluster = invocation.isClusterNamed ? ` of the cluster '${cluster}'` : '';
+  // Without --cluster, the lists cover all clusters. RocketMQ's brokers name their own, usually DefaultCluster.
+  const named = invocation.isClusterNamed ? cluster : undefined;
+  const query = { cluster: named, topic, application, owner, businessLine, limit: options.limit?.toString() };
+  const ofCluster = named === undefined ? '' : ` of the cluster '${named}'`;
   const nothing = (what: string): string =>
     `no sample${ofCluster} shows such a ${what}; a new one appears within half a minute`;
   if (options.details && (topic === undefined || consumerGroup === undefined))
@@ -260,7 +261,9 @@ async function show(invocation: Invocation, topic: string | undefined, options: 
   }
   const answer = orFail(await client.call('flowList', { query: { ...query, consumerGroup } }));
   const rows = answer.flows;
-  const isShown = (name: string): boolean => name === topic || rows.some((row) => row.topic === name);
+  const isShown = (itsCluster: string, name: string): boolean =>
+    (name === topic && itsCluster === (named ?? itsCluster)) ||
+    rows.some((row) => row.cluster === itsCluster && row.topic === name);
   const failing = await failingSendsText(invocation, isShown);
   return listOutcome(
     answer,

@@ -106,7 +106,9 @@ test('the routine page loses no acknowledged message, and pages nobody', NEEDS_J
   await followJob(scene, 'Stop a whole set');
   await followJob(scene, 'Upgrade RocketMQ');
   await applications.assertAllStored('after the upgrade');
-  assert.match(await reader.run('pollux flows'), /orders +live/, 'the nodes can sample the new release');
+  await eventually('the nodes can sample the new release, and list its cluster unasked', async () =>
+    /DefaultCluster +orders +live/.test(await reader.run('pollux flows')),
+  );
   await followJob(scene, 'Add a set');
   await retireSet(scene);
   await reader.followToEnd();
