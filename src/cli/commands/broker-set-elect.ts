@@ -41,7 +41,7 @@ export const brokerSetElect: Subcommand = (register) =>
       )
       .option(
         '--unsafe',
-        'elect a broker that is out of sync or reports a fault, and accept the loss of the messages that it lacks',
+        'elect a broker that is out of sync, reports a fault or lacks ACL users, and accept the loss of the messages that it lacks',
       )
       .option(
         '--plan',

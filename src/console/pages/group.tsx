@@ -44,16 +44,7 @@ import { Acknowledge, MoveMaster, ResumeAutomatic, StopAutomatic } from '../part
 import { IdcHeadings, Lane, Legend, Mark } from '../parts/group-table.tsx';
 import { storyOfElection, storyOfRecord } from '../story.ts';
 import { useAnswer, useGroups } from '../tier/hooks.ts';
-import {
-  bytesText,
-  capitalized,
-  errorText,
-  offsetText,
-  rateText,
-  spaced,
-  spanText,
-  UNKNOWN,
-} from '../words.ts';
+import { capitalized, errorText, offsetText, rateText, spaced, spanText, UNKNOWN } from '../words.ts';
 import { Alert } from './alerts.tsx';
 import { ExternalCluster } from './external-cluster.tsx';
 import { StoryList } from './failovers.tsx';
@@ -133,12 +124,7 @@ function Servers({ group, floor }: OfGroup & { readonly floor: string | null }) 
               {server.offset !== null && <span style={{ width: shareOf(server.offset) }} />}
               {floor !== null && <i style={{ left: shareOf(floor) }} />}
             </span>,
-            <>
-              {offsetText(server.offset)}
-              {server.offset !== null && Number(server.offset) < highest && (
-                <span class="muted small block">{bytesText(highest - Number(server.offset))} behind</span>
-              )}
-            </>,
+            offsetText(server.offset),
             group.steering === 'managed' && shapeOf(server) !== 'gone' ? (
               <IfLost group={group} server={server} />
             ) : (

@@ -323,7 +323,8 @@ export const ALERTS = {
     severity: 'warning',
     subjects: ['brokerSet'],
     meaning: 'A broker refuses the requests of the nodes, so failovers take longer',
-    remedy: "Give the nodes the brokers' credentials and TLS settings.",
+    remedy:
+      "Copy the ACL users to a broker with a new store, or else give the nodes the brokers' credentials and TLS settings.",
     page: 'guides/rocketmq-failover.md#brokers-that-the-nodes-cannot-ask',
     recheckMs: 60_000,
   },
@@ -378,10 +379,9 @@ export const ALERTS = {
   successorUnready: {
     severity: 'warning',
     subjects: ['brokerSet'],
-    meaning:
-      'A slave is not ready to be the master: it lacks ACL users, topics, consumer groups or the plug-in, or its disk is nearly full',
+    meaning: 'A slave is not ready to be the master',
     remedy:
-      'Repair the slave as the alert says. Until then it is elected last, and a failover to it can turn applications away.',
+      'Give the slave what the alert names: ACL users, topics, consumer groups, the plug-in, or room on its disk. Until then it is elected last, and a failover to it can turn applications away.',
     page: 'guides/rocketmq-failover.md#a-slave-that-is-not-ready',
   },
   clientsLockedOut: {

@@ -13,7 +13,7 @@ import { type CommandOptions, commandLine } from '../primitives/command-line.ts'
 import { allHavePlugIn, stopOfBrokerSet } from '../state/rocketmq/broker-set-queries.ts';
 import type { BrokerSet, Broker as StoredBroker } from '../state/rocketmq/broker-set-state.ts';
 import { LOSS_RISKS, predictWrites, withElected } from '../state/rocketmq/predictions.ts';
-import { findingsText, unreadinessOf } from '../state/rocketmq/readiness.ts';
+import { findingsText, lockoutGapIn, unreadinessOf } from '../state/rocketmq/readiness.ts';
 import type { AutomaticStop } from '../state/state.ts';
 import { type Aftermath, isGone, type ServerFate } from './aftermath.ts';
 import {
@@ -242,7 +242,7 @@ const gapsText = (brokers: readonly Broker[]): string =>
 
 /** A master that refuses the applications is an outage for them, although the set has failed over. */
 function withLockout({ server }: Broker, elected: Outlook): Outlook {
-  const gap = server.gaps?.find(({ kind }) => kind === 'users' || kind === 'acl');
+  const gap = lockoutGapIn(server.gaps ?? []);
   if (gap === undefined || !takesWrites(elected.outcome)) return elected;
   const detail = `${server.id} is elected, but ${findingsText(server.gaps ?? [])}, so it refuses those clients. ${gap.remedy}`;
   return outlook('blocked', 'clientsLockedOut', detail, { nextMaster: server, loss: elected.loss });
@@ -312,7 +312,9 @@ function keep(scene: Scene): Outlook {
   if (!after.controls(leader, nextMaster))
     return blocked('masterInDoubt', `${nextMaster.id} reaches no node that could shrink its sync state set.`);
   const syncStateSet = set.syncStateSet.filter((id) => !absent.some((broker) => broker.id === id));
-  const goesOn = outlook('goesOn', 'slaveLost', `Messages wait until the sync state set drops ${names}.`, {
+  const left = members.filter((broker) => !absent.includes(broker));
+  const detail = `Messages wait until the sync state set drops ${names}.${gapsText(left)}`;
+  const goesOn = outlook('goesOn', 'slaveLost', detail, {
     nextMaster,
     pauseMs: Math.max(droppedMs(scene, absent), after.leaderlessMs),
   });

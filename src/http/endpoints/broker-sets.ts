@@ -24,6 +24,7 @@ import {
   PLUG_IN_LEVEL,
   type Registration,
 } from '../../core/state/rocketmq/broker-set-state.ts';
+import { lockoutGapIn, readinessGapsOf } from '../../core/state/rocketmq/readiness.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import { inSlices, mapInSteps } from '../../platform/turns.ts';
 import { propose, serve, serveBody, unexpectedReply, withFieldNamed } from '../endpoint.ts';
@@ -340,6 +341,12 @@ export const brokerSetElect = serveBody(
       to !== from &&
       set.value.syncStateSet.includes(to.id)
     ) {
+      const lockout = lockoutGapIn(readinessGapsOf(set.value, to, false));
+      if (lockout !== undefined)
+        return refused(
+          'preflightFailed',
+          `Nothing was changed: broker ${to.id} ${lockout.finding}, so as the master it would refuse clients. ${lockout.remedy} The nodes notice that within about 10 s. An unsafe election accepts the refusals.`,
+        );
       const copy = await governance.runMoveStep(to.address, {
         kind: 'awaitCopy',
         masterAddress: from.address,

@@ -53,7 +53,7 @@ export function accountAdvice(
   if (/No acl config|No PlainAccessResource|not found/.test(said)) {
     const unknown = `the broker knows no account ${accessKey}.`;
     if (isFirstVersion) return `${unknown} Add it to plain_acl.yml, or correct ${setting}.accessKey`;
-    return `${unknown} Add it with mqadmin createUser, or correct ${setting}.accessKey. A broker with a new store lacks all other users too, so give it those of its master with mqadmin copyUser and copyAcl`;
+    return `${unknown} A broker with a new store lacks all users, so give it those of its master with mqadmin copyUser and copyAcl. Otherwise add the account with mqadmin createUser, or correct ${setting}.accessKey`;
   }
   if (/is disabled/.test(said))
     return `the account ${accessKey} is disabled at the broker. Enable it with mqadmin updateUser, or change ${setting}`;

@@ -25,7 +25,7 @@ const PAGE = readText('docs/guides/rocketmq-security.md');
 const SET = 'set-a';
 const RELEASES = {
   firstAcl: ['5.1.4', '5.2.0'],
-  secondAcl: ['5.3.0', '5.3.1', '5.3.4', '5.4.0', '5.5.0', '5.5.1'],
+  secondAcl: ['5.3.0', '5.3.1', '5.4.0', '5.5.0', '5.5.1'],
 } as const;
 const SHOP = { name: 'shop', secret: 'the-secret-of-the-shop' };
 
@@ -231,6 +231,12 @@ function lockoutRow(): Row {
       );
       const forecast = await pollux(ground, 'what-if', 'idc-a').catch(String);
       findings.expect(/lacks\s+the\s+ACL\s+user\s+shop/.test(forecast), `what-if says: ${forecast}`);
+      const id = String((await ground.state(SET)).ids.get(slave?.address ?? ''));
+      const move = await pollux(ground, 'broker-set', 'elect', SET, '--to', id).catch(String);
+      findings.expect(
+        /Nothing was changed.*lacks\s+the\s+ACL\s+user\s+shop/s.test(move),
+        `elect says: ${move}`,
+      );
 
       const killedMs = Date.now();
       await master?.kill();

@@ -201,7 +201,7 @@ function heedFailure(sets: SetContext, set: BrokerSet, broker: Broker, access: A
 
 const REMEDIES: Readonly<Record<BrokerProbeObstacle['cause'], string>> = {
   brokerRefuses:
-    "Give the nodes the brokers' credentials and TLS settings under 'rocketmq' in their configuration. If the broker has a new store, give it its master's users with mqadmin copyUser and copyAcl.",
+    "Unless the broker has a new store and only lacks its users, give the nodes the brokers' credentials and TLS settings under 'rocketmq' in their configuration.",
   brokerUnreachable:
     'Open brokerIP1:listenPort to the nodes, or set brokerIP1 to an address that they reach. Until then controllerAddr has to name all nodes.',
 };

@@ -8,7 +8,7 @@ import { aboutBrokerSet } from '../../alerts/subject.ts';
 import { shellWord } from '../../primitives/command-line.ts';
 import { type GroupKey, type GroupName, groupKey } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
-import { masterlessMessage } from './masterless-text.ts';
+import { awaitedText } from './masterless-text.ts';
 import type { SetContext } from './set-context.ts';
 
 /**
@@ -29,7 +29,7 @@ function messageOf(sets: SetContext, name: GroupName): string {
   if (set?.master !== null && namedSets.get(name)?.addresses.has(0) === true) return `${wiped} ${restore}`;
   const unpaged =
     'Its master is down too, so consumers get none of its messages. That counts as planned work, and pages nobody.';
-  return `${wiped} ${unpaged} ${set?.master === null ? masterlessMessage(sets, set) : 'Start its brokers.'}`;
+  return `${wiped} ${unpaged} ${set?.master === null ? awaitedText(sets, set).trimEnd() : 'Start its brokers.'}`;
 }
 
 /** Raises and clears `writePermissionWiped`. Called on the leader only. */

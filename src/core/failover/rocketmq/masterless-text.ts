@@ -8,7 +8,7 @@ import { acceptLoss } from './records.ts';
 import type { SetContext } from './set-context.ts';
 
 /** Says which brokers a set without a master waits for, and why it does not elect the others. */
-function awaitedText(sets: SetContext, set: BrokerSet): string {
+export function awaitedText(sets: SetContext, set: BrokerSet): string {
   const brokers = [...set.brokers.values()].filter(({ id }) => set.unproven || set.syncStateSet.includes(id));
   const objections = new Map(brokers.map((broker) => [broker.id, heardObjection(sets, set, broker)]));
   const refusals = [...objections]

@@ -17,13 +17,16 @@ export type ReadinessGap = {
   readonly remedy: string;
 };
 
-/** 2: clients would fail at once. 1: the broker would serve them, but with less protection or unseen by the nodes. */
+/**
+ * 3: whole applications would be refused. 2: some sends or pulls would fail. 1: the broker would serve all clients at first, but
+ * with less protection, little room, or unseen by the nodes.
+ */
 const WEIGHTS: Readonly<Record<ReadinessGap['kind'], number>> = {
-  users: 2,
-  acl: 2,
+  users: 3,
+  acl: 3,
   topics: 2,
   groups: 2,
-  disk: 2,
+  disk: 1,
   plugIn: 1,
   outdatedPlugIn: 1,
   unread: 1,
@@ -32,6 +35,10 @@ const WEIGHTS: Readonly<Record<ReadinessGap['kind'], number>> = {
 /** 0 for a broker that is ready. Of two members, an election prefers the one with the lower number. */
 export const unreadinessOf = (gaps: readonly ReadinessGap[]): number =>
   Math.max(0, ...gaps.map(({ kind }) => WEIGHTS[kind]));
+
+/** The gap for which the broker, as the master, would turn applications away. */
+export const lockoutGapIn = (gaps: readonly ReadinessGap[]): ReadinessGap | undefined =>
+  gaps.find(({ kind }) => kind === 'users' || kind === 'acl');
 
 export const findingsText = (gaps: readonly ReadinessGap[]): string =>
   gaps.map(({ finding }) => finding).join(', and ');
@@ -53,7 +60,9 @@ function usersGap(set: BrokerSet, broker: Broker, lockouts: readonly Lockout[]):
   const ends = `-f ${shellWord(source.address)} -t ${to}`;
   const copy = `Copy the users with 'mqadmin copyUser ${ends}', and their rights with 'mqadmin copyAcl ${ends}'.`;
   const ifDown =
-    broker.id === set.master ? ` If broker ${source.id} is down, create them with ${byHand}.` : '';
+    broker.id === set.master
+      ? ` If broker ${source.id} is down, start it first, or create them with ${byHand}.`
+      : '';
   return { kind: 'users', finding, remedy: `${copy}${ifDown}` };
 }
 

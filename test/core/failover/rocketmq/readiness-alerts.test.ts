@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import type { RecordedGaps } from '../../../../src/core/state/rocketmq/broker-set-state.ts';
 import { askLoop } from '../../what-if/asking.ts';
 import { NAME } from './broker-signs.ts';
-import { type BrokerTier, IDC_A } from './broker-tier.ts';
+import { type BrokerTier, IDC_A, IDC_B } from './broker-tier.ts';
 import { BEFORE_5_4, PLUG_IN, runningSet } from './set-ups.ts';
 
 const LACKS_SHOP: RecordedGaps = { lockouts: [{ user: 'shop', cause: 'missing' }] };
@@ -76,6 +76,15 @@ test('a member without the plug-in, or with that of 0.5.0, comes after a ready o
       world.run(1_000);
       assert.equal(electedAfterKill(world), elected);
     }
+});
+
+test('a member with a nearly full disk comes before one that lacks users, also from the other IDC', () => {
+  const world = runningSet(PLUG_IN);
+  world.isIdle = true;
+  record(world, 2, LACKS_SHOP);
+  record(world, 3, { diskPercent: 86 });
+  assert.match(forecastOf(world, IDC_B).detail, /#2 lacks the ACL user shop/);
+  assert.equal(electedAfterKill(world), 3);
 });
 
 test('a ready member wins against unacknowledged messages only with the plug-in, and only if it has not restarted', () => {

@@ -129,10 +129,10 @@ async function relayedWebhook({ sites, pager }: Scene): Promise<string> {
  * `three-hosts.test.ts` covers.
  */
 export async function startNodes(scene: Scene): Promise<readonly ChildProcess[]> {
-  const { sites, folder, reader, pager, pollMs } = scene;
+  const { sites, folder, reader, pollMs } = scene;
   await reader.followThrough('pollux init');
   const ofPage = parse(reader.take('addressRanges'));
-  const env = { ...process.env, OPERATORS_WEBHOOK: await relayedWebhook(scene) };
+  const webhook = await relayedWebhook(scene);
   const nodes: ChildProcess[] = [];
   for (const [name, address] of Object.entries(NODES)) {
     const file = join(folder, 'pollux-tier', name, 'site.yaml');
@@ -142,15 +142,14 @@ export async function startNodes(scene: Scene): Promise<readonly ChildProcess[]>
       ...parse(written),
       ...ofPage,
       rocketmq: { ...ofPage.rocketmq, clientPollMs: pollMs },
-      ...pager.tier.configuration,
       consensus: PATIENT_CONSENSUS,
     };
     writeFileSync(file, stringify(settings));
+    writeFileSync(join(folder, 'pollux-tier', name, 'operators-webhook'), `${webhook}\n`);
     const log = openSync(join(folder, `${name}.log`), 'a');
     const host = await hostAt(sites, address);
     nodes.push(
       host.spawn([join(folder, 'bin/pollux'), 'serve', '--config', file], {
-        env,
         stdio: ['ignore', log, log],
       }),
     );
