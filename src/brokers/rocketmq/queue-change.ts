@@ -121,9 +121,7 @@ class SetsRound {
     const { change, sets } = this.#task;
     const { before } = this.#ports;
     let isSettled = sets.every(({ isRouted }) => isRouted);
-    // The broker sets that take writes in this phase are updated first, so that producers always have a queue.
-    const isWritten = ({ place }: Held): number => Number(place.declared.queues[0]?.writeQueues !== 0);
-    for (const held of this.#held.toSorted((one, other) => isWritten(other) - isWritten(one))) {
+    for (const held of this.#held) {
       const changed = await this.#atMaster(held, (at) => this.#apply(at, held));
       if (!changed.ok) return changed;
       isSettled &&= !changed.value;

@@ -202,9 +202,26 @@ export function brokersOf(
   return accepted({ cluster: set.cluster, set: name, masterAddress, slaveAddresses });
 }
 
+/**
+ * The declaration that one set's master should apply now. Each master gets its settings at a time of its own, and
+ * registers them later still. So a set that is to stop taking writes keeps its write queues until the routes show those
+ * of a successor. Otherwise a producer could fetch a route without any, and its sends would fail until its next poll.
+ */
 function declarationAt(state: MetadataState, declared: DeclaredTopic, name: GroupName): DeclaredTopic {
   const topic = declarationInForce(state, declared, name);
-  return { ...topic, queues: topic.queues.filter(({ set }) => set === name) };
+  const own = topic.queues.filter(({ set }) => set === name);
+  if (!state.rocketmqQueueChanges.has(topic.name)) return { ...topic, queues: own };
+  const routedWriteQueues = (set: GroupName): number =>
+    placeOf(state.topicQueues.get(topic.name), set)?.writeQueues ?? 0;
+  const isSuccessorRouted = topic.queues.some(
+    ({ set, writeQueues }) => writeQueues > 0 && routedWriteQueues(set) > 0,
+  );
+  const queues = own.map((counts) =>
+    counts.writeQueues > 0 || isSuccessorRouted
+      ? counts
+      : { ...counts, writeQueues: routedWriteQueues(name) },
+  );
+  return { ...topic, queues };
 }
 
 /**

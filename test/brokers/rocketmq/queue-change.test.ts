@@ -5,7 +5,7 @@ import type { TimerPort } from '../../../src/core/node/ports.ts';
 import { groupName } from '../../../src/core/primitives/identifiers.ts';
 import { systemTimers } from '../../../src/platform/clock.ts';
 import { ADMIN_REQUEST } from '../../../src/rocketmq/wire/codes.ts';
-import { BROKER_A, elect } from '../../core/state/broker-set-fixture.ts';
+import { BROKER_A, BROKER_B, elect } from '../../core/state/broker-set-fixture.ts';
 import { closeListeners } from '../../http/listener-fixture.ts';
 import { eventually } from '../../support/eventually.ts';
 import { type AdminBroker, PLAIN } from './admin-broker.ts';
@@ -146,6 +146,17 @@ test('a move takes the settings along, goes on at a new master, and deletes the 
     node.store.topicQueues.get('orders')?.map(({ name }) => name),
     [groupName('broker-b')],
   );
+});
+
+test('the old set of a move takes writes until the routes show those of the new set', async (t) => {
+  const { master, other, port, register, pollux, reach } = await orders(t);
+  await pollux('topic move orders --to broker-b --no-wait');
+  await reach(/^draining/);
+  await port.reconcile([BROKER_A, BROKER_B]);
+  assert.deepEqual([master, other].map(countsAt), ['2/2', '2/2']);
+  register(other);
+  await port.reconcile([BROKER_A]);
+  assert.equal(countsAt(master), '2/0');
 });
 
 test('an abort brings writes back while the new set fails, and what that set got is still read', async (t) => {
