@@ -228,19 +228,37 @@ function listOutcome(answer: Pick<AnswerOf<'flowList'>, 'leftOff' | 'problems'>,
   return { exit: EXIT.refused, json: answer, shown, text };
 }
 
+/**
+ * Lists the command's cluster. If nobody has named one, and the default cluster has no rows, it lists all clusters,
+ * because RocketMQ's brokers name their own, usually DefaultCluster.
+ */
+async function fromSomeCluster<Answer>(
+  { cluster, isClusterNamed }: Invocation,
+  list: (scope: { readonly cluster?: string }) => Promise<Answer>,
+  rowsOf: (answer: Answer) => readonly unknown[],
+): Promise<Answer> {
+  const own = await list({ cluster });
+  if (isClusterNamed || rowsOf(own).length > 0) return own;
+  const all = await list({});
+  return rowsOf(all).length > 0 ? all : own;
+}
+
 async function show(invocation: Invocation, topic: string | undefined, options: Options): Promise<Outcome> {
   const { client, cluster, paint } = invocation;
   const { consumerGroup, rates, application, owner, businessLine } = options;
-  // Without --cluster, the lists cover all clusters. RocketMQ's brokers name their own, usually DefaultCluster.
   const named = invocation.isClusterNamed ? cluster : undefined;
-  const query = { cluster: named, topic, application, owner, businessLine, limit: options.limit?.toString() };
+  const query = { topic, application, owner, businessLine, limit: options.limit?.toString() };
   const ofCluster = named === undefined ? '' : ` of the cluster '${named}'`;
   const nothing = (what: string): string =>
     `no sample${ofCluster} shows such a ${what}; a new one appears within half a minute`;
   if (options.details && (topic === undefined || consumerGroup === undefined))
     return failed('usage', '--details needs a topic and --consumer-group');
   if (rates) {
-    const answer = orFail(await client.call('topicRateList', { query }));
+    const answer = await fromSomeCluster(
+      invocation,
+      async (scope) => orFail(await client.call('topicRateList', { query: { ...scope, ...query } })),
+      ({ topics }) => topics,
+    );
     const { topics } = answer;
     return listOutcome(answer, topics.length === 0 ? nothing('topic') : ratesText(paint, topics));
   }
@@ -259,7 +277,11 @@ async function show(invocation: Invocation, topic: string | undefined, options: 
           memberTable(details),
         ]);
   }
-  const answer = orFail(await client.call('flowList', { query: { ...query, consumerGroup } }));
+  const answer = await fromSomeCluster(
+    invocation,
+    async (scope) => orFail(await client.call('flowList', { query: { ...scope, ...query, consumerGroup } })),
+    ({ flows: found }) => found,
+  );
   const rows = answer.flows;
   const isShown = (itsCluster: string, name: string): boolean =>
     (name === topic && itsCluster === (named ?? itsCluster)) ||
