@@ -169,7 +169,7 @@ final class ConsentHAService extends AutoSwitchHAService {
 
   private void begin(int masterEpoch) {
     if (epoch != null) epoch.end();
-    MasterEpoch next = new MasterEpoch(masterEpoch, getLocalBrokerId(), defaultMessageStore, this::lacksMembers);
+    MasterEpoch next = new MasterEpoch(masterEpoch, getLocalBrokerId(), defaultMessageStore, brokerStore.log, this::lacksMembers);
     next.commit(broker.getReplicasManager().getSyncStateSet());
     epoch = next;
     gate.open();

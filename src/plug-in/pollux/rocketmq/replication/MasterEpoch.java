@@ -5,15 +5,20 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
+import java.util.function.LongSupplier;
 import org.apache.rocketmq.remoting.protocol.body.SyncStateSet;
 import org.apache.rocketmq.store.CommitLog.GroupCommitRequest;
 import org.apache.rocketmq.store.MessageStore;
 import org.apache.rocketmq.store.PutMessageStatus;
+import pollux.rocketmq.store.LogReader;
+import pollux.rocketmq.store.WriteCheck;
 
 /** One epoch in which this broker is the master. It passes each event to the membership, and then answers the sends. */
 final class MasterEpoch {
   /** Consumers' requests can wait this long for a node to say whether the epoch is unclean. */
   private static final long NODES_ANSWER_WITHIN_MS = 2_000;
+  private static final String HOLE_IN_LOG = "pollux: a write to the commit log has failed, probably because the disk is full. "
+      + "This master confirms no further message. Make room on the disk, and restart the broker.";
 
   final int number;
   /** The end of the log when the epoch began. */
@@ -24,15 +29,18 @@ final class MasterEpoch {
   private final long beganMs = monotonicMs();
   private volatile boolean isUnclean;
   private final MessageStore store;
+  private final WriteCheck writeCheck;
   private final WaitingSends sends = new WaitingSends();
   /** By slave: the answers that wait until that slave has the log. */
   private final Map<Long, WaitingSends> answersToSlaves = new ConcurrentHashMap<>();
 
-  MasterEpoch(int number, long brokerId, MessageStore store, BooleanSupplier lacksMembers) {
+  MasterEpoch(int number, long brokerId, MessageStore store, LogReader log, BooleanSupplier lacksMembers) {
     this.number = number;
     this.store = store;
     startOffset = store.getMaxPhyOffset();
-    membership = new Membership(brokerId, store::getMaxPhyOffset, store::setConfirmOffset, lacksMembers);
+    writeCheck = new WriteCheck(log, startOffset, () -> Installation.LOG.error(HOLE_IN_LOG));
+    LongSupplier logEnd = () -> writeCheck.writtenUpTo(store.getMaxPhyOffset());
+    membership = new Membership(brokerId, logEnd, store::setConfirmOffset, lacksMembers);
   }
 
   static long monotonicMs() {
@@ -57,7 +65,7 @@ final class MasterEpoch {
 
   void await(GroupCommitRequest send) {
     sends.add(send);
-    membership.appended(send.getNextOffset());
+    membership.appended(writeCheck.writtenUpTo(send.getNextOffset()));
     answerSends();
   }
 
@@ -72,7 +80,7 @@ final class MasterEpoch {
   CompletableFuture<PutMessageStatus> awaitWholeLogAt(long slaveId) {
     GroupCommitRequest request = requestForWholeLog();
     answersToSlaves.computeIfAbsent(slaveId, unused -> new WaitingSends()).add(request);
-    membership.appended(request.getNextOffset());
+    membership.appended(writeCheck.writtenUpTo(request.getNextOffset()));
     answerSlave(slaveId);
     return request.future();
   }

@@ -1,5 +1,6 @@
 package pollux.rocketmq.store;
 
+import java.io.File;
 import java.nio.ByteBuffer;
 import java.util.function.Function;
 import java.util.zip.CRC32;
@@ -15,8 +16,12 @@ import org.apache.rocketmq.store.logfile.MappedFile;
  * A record is a message, or the padding that fills a file when the next message does not fit into it.
  */
 public final class LogReader {
-  /** The checksum of a range that the log does not have. No CRC-32 is negative. */
+  /** The checksum of a range, or the end of a record, that the log does not have. No CRC-32 is negative. */
   public static final long MISSING = -1;
+  /** The end of a record whose bytes the disk has not taken. */
+  static final long UNWRITTEN = -2;
+  /** A message ends with its properties, or else with its topic and two zeros. So it hardly ever ends with this many zeros. */
+  private static final int TELLTALE_ZEROS = 3;
   private static final int HEADER_BYTES = 8;
   private static final int NO_RECORD = -1;
 
@@ -76,6 +81,27 @@ public final class LogReader {
       int size = sizeAt(bytes, 0, offset);
       return size == NO_RECORD || size > bytes.remaining() ? -1L : offset + size;
     });
+  }
+
+  /**
+   * The end of the record that begins at this offset, {@link #MISSING} or {@link #UNWRITTEN}. A failed write lacks at least
+   * the record's last page, so this reads only the header and the last bytes.
+   */
+  long endOfWrittenRecordAt(long offset) {
+    return read(offset, MISSING, bytes -> {
+      int size = sizeAt(bytes, 0, offset);
+      if (size == NO_RECORD) return UNWRITTEN;
+      if (size > bytes.remaining()) return MISSING;
+      boolean isSuspect = bytes.getInt(Integer.BYTES) != CommitLog.BLANK_MAGIC_CODE;
+      for (int back = 1; back <= TELLTALE_ZEROS; back++) isSuspect &= bytes.get(size - back) == 0;
+      // A producer can end a property with zeros, and that must not stop the master.
+      return isSuspect && (isDiskFull(size) || !isIntact(offset, offset + size)) ? UNWRITTEN : offset + size;
+    });
+  }
+
+  private boolean isDiskFull(int neededBytes) {
+    MappedFile newest = store.getCommitLog().getMappedFileQueue().getLastMappedFile();
+    return newest != null && new File(newest.getFileName()).getUsableSpace() < neededBytes;
   }
 
   /** The message that begins at this offset, without its body. Null for padding, and for an incomplete or broken record. */
