@@ -103,7 +103,7 @@ const mayImport = {
     ...core('primitives'),
     '^src/core/(state/applications/bounds|topics/flows/losses)',
     '^src/(sdk|contract)/',
-    '^src/brokers/(kafka/client/records|rocketmq/own-property)',
+    '^src/brokers/(kafka/client/(library|records)|rocketmq/own-property)',
     '^src/platform/(disk-log/durable-names|engine-flags)',
     ...npm('@duckdb', '@aws-sdk', 'p-limit', 'zod'),
     node,
@@ -186,7 +186,7 @@ const mayImport = {
     '^src/redis/template-lines',
     '^src/backup/',
     '^src/yaml/',
-    ...npm('commander', 'cli-table3', 'picocolors', 'yaml', 'zod', '@peculiar', 'reflect-metadata'),
+    ...npm('commander', 'string-width', 'picocolors', 'yaml', 'zod', '@peculiar', 'reflect-metadata'),
     node,
   ],
   'src/console': [

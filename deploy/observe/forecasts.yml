@@ -60,12 +60,27 @@ groups:
 
       # The median ignores a single incident. It needs comparisons for four days (96 hours) of the last week, and a
       # history that began at least two weeks ago.
-      - record: pollux:forecast:growth_per_week
+      - record: pollux:usage:daily_growth_per_week
         expr: >-
           quantile_over_time(0.5, pollux:usage:max1d_change1w[1w])
           and count_over_time(last_over_time(pollux:usage:max1d_change1w[1h])[1w:1h]) >= 96
           and last_over_time(pollux:usage:max15m[3d] offset 2w)
           and pollux:usage:max15m
+
+      - record: pollux:usage:max1w_change1w
+        expr: pollux:usage:max1w - last_over_time(pollux:usage:max1w[1h] offset 1w)
+
+      # The median also ignores a weekly job. So the week's peak counts too if it has risen in each of the last two weeks,
+      # with the smaller of the two rises. `a <= b or b < a` gives the lower of two values, and nothing unless both exist.
+      - record: pollux:usage:weekly_growth_per_week
+        expr: >-
+          pollux:usage:max1w_change1w <= last_over_time(pollux:usage:max1w_change1w[1h] offset 1w)
+          or last_over_time(pollux:usage:max1w_change1w[1h] offset 1w) < pollux:usage:max1w_change1w
+
+      - record: pollux:forecast:growth_per_week
+        expr: >-
+          (pollux:usage:weekly_growth_per_week > 0) > pollux:usage:daily_growth_per_week
+          or pollux:usage:daily_growth_per_week
 
       # 0 means that the last week's peak has reached the limit. 90 means 90 days or more, or no growth at all.
       - record: pollux:forecast:days_left
@@ -103,7 +118,6 @@ groups:
           and count_over_time((max by (job, broker_cluster, topic) (pollux_topic_written_per_second))[1h:5m]) >= 9
 
       # The usual range covers this time of both previous weeks, with 70 minutes on either side for daylight saving time.
-      # `a <= b or b < a` gives the lower of two values, and gives nothing unless both exist.
       - record: pollux:traffic:usual_min
         expr: >-
           min_over_time(pollux:traffic:mean1h[140m] offset 6d22h50m) <= min_over_time(pollux:traffic:mean1h[140m] offset 13d22h50m)

@@ -48,7 +48,10 @@ export async function verifyFiles(
 }
 
 /** DuckDB takes every path as a glob pattern. */
-const patternOf = ({ localPath }: LocalFile): string => localPath.replace(/[*?[]/g, '[$&]');
+export const patternOf = (localPath: string): string => localPath.replace(/[*?[]/g, '[$&]');
+
+const patternsOf = (files: readonly LocalFile[]): string[] =>
+  files.map(({ localPath }) => patternOf(localPath));
 
 /** A query for all rows of at least one file. Besides the archive's columns, it has each row's `filename`. */
 export function rowsOf(files: readonly LocalFile[]): Sql {
@@ -57,10 +60,10 @@ export function rowsOf(files: readonly LocalFile[]): Sql {
   const parts: Sql[] = [];
   if (segments.length > 0) {
     const segmentBytes = Math.max(...segments.map(({ bytes }) => bytes));
-    parts.push({ text: SEGMENT_ROWS, parameters: { segments: segments.map(patternOf), segmentBytes } });
+    parts.push({ text: SEGMENT_ROWS, parameters: { segments: patternsOf(segments), segmentBytes } });
   }
   if (parquetFiles.length > 0)
-    parts.push({ text: PARQUET_ROWS, parameters: { parquetFiles: parquetFiles.map(patternOf) } });
+    parts.push({ text: PARQUET_ROWS, parameters: { parquetFiles: patternsOf(parquetFiles) } });
   return {
     text: parts.map(({ text }) => text).join(' UNION ALL '),
     parameters: Object.assign({}, ...parts.map(({ parameters }) => parameters)),

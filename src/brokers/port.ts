@@ -30,7 +30,7 @@ import type {
 } from '../core/topics/sides.ts';
 import type { Attempt, ProbeWork } from './probe-attempt.ts';
 import type { Searcher } from './search-step.ts';
-import type { Batch, BatchStored, QueueTail, TailOrder } from './send-and-tail.ts';
+import type { Batch, BatchStored, QueueTail, Replay, TailOrder } from './send-and-tail.ts';
 
 export const EXTERNAL_LIMITS = {
   requestTimeoutMs: 5_000,
@@ -210,6 +210,11 @@ export type TopicBroker = Searcher & {
   tail(place: TopicPlace, order: TailOrder): Promise<Result<QueueTail[]>>;
   /** Delivers a stored message again, to one consumer group only. */
   resend(place: TopicPlace, order: ResendOrder): Promise<Result<Counted>>;
+  /**
+   * Delivers messages from an archive to one consumer group only, in their order, as `resend` would. Returns the indexes of
+   * those that are acknowledged, and refuses only if none is.
+   */
+  replay(of: Subscription, replay: Replay): Promise<Result<number[]>>;
   /** Removes a delayed message that has not yet been delivered to its queue. */
   cancel(place: TopicPlace, order: CancelOrder): Promise<Result<Counted>>;
   /**

@@ -1,4 +1,4 @@
-/** What `pollux topic send` and `pollux topic tail` ask of one kind of broker. */
+/** What `pollux topic send`, `pollux topic tail` and a replay to one consumer group ask of one kind of broker. */
 import { SEARCH_LIMITS } from '../core/primitives/message-life.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import type { Sent, TailPage } from '../core/topics/messages/views.ts';
@@ -12,6 +12,15 @@ export type Batch = {
   readonly by: string;
 };
 export type BatchStored = Omit<Sent, 'ids'>;
+
+export type ReplayedMessage = {
+  readonly id: string;
+  readonly key: string | undefined;
+  readonly properties: Readonly<Record<string, string>>;
+  readonly body: Buffer;
+  readonly bornWallMs: number;
+};
+export type Replay = { readonly messages: readonly ReplayedMessage[]; readonly by: string };
 
 export const refuseUnconfirmed = (why: string): Result<never> =>
   refused('timedOut', `The messages may or may not be stored. ${why}`);

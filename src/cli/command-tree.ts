@@ -319,7 +319,7 @@ const SECTIONS: Readonly<Record<string, readonly Entry[]>> = {
     },
     {
       name: 'archive',
-      description: 'keep the messages of topics in a folder or an S3 bucket, and replay them',
+      description: 'keep the messages of topics in a folder or an S3 bucket; replay or erase them',
       load: async () => (await import('./commands/archive.ts')).archive,
     },
   ],

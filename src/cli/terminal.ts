@@ -4,8 +4,8 @@
  * sentence.
  */
 
-import Table from 'cli-table3';
 import picocolors from 'picocolors';
+import stringWidth from 'string-width';
 import { visibleLines, visibleText } from '../core/primitives/visible-text.ts';
 import type { RecoverNode } from './local-node.ts';
 
@@ -107,7 +107,7 @@ export type Paint = {
 const CONTROL_SEQUENCE = '\u001b[';
 /**
  * The prefix that marks the command's own colour codes until they are printed. It holds a random number, so text from
- * outside cannot forge it. It has the form of an ANSI colour code, so tables give it no width.
+ * outside cannot forge it.
  */
 const OWN_COLOUR = `${CONTROL_SEQUENCE}${2 ** 32 + Math.floor(Math.random() * 2 ** 48)};`;
 
@@ -134,38 +134,33 @@ export function paintFor(colours: boolean): Paint {
   return { good: own(green), warning: own(yellow), bad: own(red), quiet: own(dim), heading: own(bold) };
 }
 
-/** Tables without borders: columns line up, and a line can still be cut into fields by a script. */
-const NO_BORDERS = {
-  top: '',
-  'top-mid': '',
-  'top-left': '',
-  'top-right': '',
-  bottom: '',
-  'bottom-mid': '',
-  'bottom-left': '',
-  'bottom-right': '',
-  left: '',
-  'left-mid': '',
-  mid: '',
-  'mid-mid': '',
-  right: '',
-  'right-mid': '',
-  middle: '',
-};
+const COLUMN_GAP = 2;
+const OWN_COLOUR_CODE = new RegExp(`${OWN_COLOUR.replace('[', '\\[')}\\d+m`, 'g');
 
-/** Formats `rows` as a table under `headings`. An empty cell is printed as `-`. */
+/** The columns that a text takes on the screen. */
+const widthOf = (text: string): number =>
+  /^[ -~]*$/.test(text) ? text.length : stringWidth(text.replace(OWN_COLOUR_CODE, ''));
+
+/**
+ * Formats `rows` as a table under `headings`. It has no borders, so a script can cut a line into fields. An empty cell is
+ * printed as `-`. Libraries for tables take quadratic time, and a search can have 100,000 rows.
+ */
 export function table(
   paint: Paint,
   headings: readonly string[],
   rows: readonly (readonly string[])[],
 ): string {
-  const drawn = new Table({
-    head: headings.map((heading) => paint.heading(oneLine(heading))),
-    chars: NO_BORDERS,
-    style: { 'padding-left': 0, 'padding-right': 2, head: [], border: [], compact: true },
-  });
-  for (const row of rows) drawn.push(row.map((cell) => (cell === '' ? '-' : oneLine(cell))));
-  return withoutTrailingSpace(drawn.toString());
+  const lines = [
+    headings.map((heading) => paint.heading(oneLine(heading))),
+    ...rows.map((row) => row.map((cell) => (cell === '' ? '-' : oneLine(cell)))),
+  ].map((cells) => cells.map((text) => ({ text, width: widthOf(text) })));
+  const widths: number[] = [];
+  for (const cells of lines)
+    for (const [column, { width }] of cells.entries()) widths[column] = Math.max(widths[column] ?? 0, width);
+  const padded = lines.map((cells) =>
+    cells.map(({ text, width }, column) => text + ' '.repeat((widths[column] ?? 0) - width + COLUMN_GAP)),
+  );
+  return padded.map((cells) => cells.join('').trimEnd()).join('\n');
 }
 
 /** `name: value` lines whose values line up. */
@@ -178,9 +173,3 @@ export function facts(pairs: readonly (readonly [name: string, value: string])[]
 export function section(paint: Paint, title: string, body: string): string {
   return body === '' ? '' : `\n${paint.heading(oneLine(title))}\n${body}\n`;
 }
-
-const withoutTrailingSpace = (text: string): string =>
-  text
-    .split('\n')
-    .map((line) => line.trimEnd())
-    .join('\n');

@@ -195,6 +195,22 @@ export type FlowAnswer = z.infer<typeof flowSchema>;
 export type FlowDetailAnswer = z.infer<typeof flowDetailSchema>;
 export type TopicRateAnswer = z.infer<typeof topicRateSchema>;
 
+const positionsSchema = z.object({
+  sampledMsAgo: millisecondsSchema.meta({ description: 'The age of the oldest sample.' }),
+  hasRead: z.boolean().meta({ description: 'Whether some member has ever read from the topic.' }),
+  queues: z.array(
+    z.object({
+      group: knownNameSchema,
+      master: z.string().meta({ description: 'A text that changes with the master.' }),
+      queue: countSchema,
+      end: countSchema.meta({ description: 'The number of messages that were ever written to the queue.' }),
+      done: z.number().meta({ description: 'How many of them the consumer group has passed.' }),
+      backlog: countSchema,
+    }),
+  ),
+});
+export type TopicPositions = z.output<typeof positionsSchema>;
+
 export const flowEndpoints = {
   flowList: {
     ...read('read'),
@@ -218,6 +234,33 @@ export const flowEndpoints = {
       }),
     }),
     answer: flowDetailSchema,
+  },
+  consumerGroupPositions: {
+    ...read('join'),
+    path: '/v1/consumer-groups/:consumerGroup/positions',
+    summary:
+      'Get the positions of a consumer group in all queues of its topics. An archiver proves with them that it has missed nothing',
+    parameters: z.strictObject({ consumerGroup: brokerNameSchema }),
+    query: clusterQuerySchema,
+    answer: z.object({
+      wallMs: z.number().meta({ description: "The node's time, to which the ages of the samples refer." }),
+      hasAgeAlert: z.boolean().meta({ description: "Whether an old backlog alerts the group's owner." }),
+      members: z.array(z.string()).meta({ description: 'The members that have a session with the tier.' }),
+      topics: z.array(
+        z.object({
+          topic: z.string(),
+          isGranted: z.boolean(),
+          positions: positionsSchema
+            .nullable()
+            .meta({ description: 'Null while there is no current sample.' }),
+          unsampledGroups: z.array(knownNameSchema).meta({
+            description:
+              "The cluster's broker groups without a current sample. They may have further queues.",
+          }),
+          losses: z.array(z.string()).meta({ description: 'The current alerts about deleted messages.' }),
+        }),
+      ),
+    }),
   },
   topicRateList: {
     ...read('read'),

@@ -210,6 +210,34 @@ export const messageEndpoints = {
     }),
     answer: z.object({ count: countSchema }),
   },
+  messageReplay: {
+    ...write('use'),
+    path: '/v1/messages/:topic/:consumerGroup/replay',
+    summary:
+      'Send messages from an archive to one consumer group only, in order, on the way that a resend takes',
+    parameters: z.strictObject({ topic: rocketmqTopicSchema, consumerGroup: brokerNameSchema }),
+    query: clusterQuerySchema,
+    body: z.strictObject({
+      messages: z
+        .array(
+          z.strictObject({
+            id: z.string().min(1),
+            key: z.string().optional(),
+            properties: z.record(z.string(), z.string()),
+            bodyBase64: z.base64(),
+            bornWallMs: wallMsSchema.meta({ description: 'When the message was first sent.' }),
+          }),
+        )
+        .min(1)
+        .max(SEARCH_LIMITS.sentPerRequest),
+    }),
+    answer: z.object({
+      stored: z.array(countSchema).meta({
+        description:
+          'The indexes of the acknowledged messages. Send the others again, to learn what keeps them out.',
+      }),
+    }),
+  },
   messageCancel: {
     ...write('own'),
     ...ofTopic,

@@ -125,7 +125,7 @@ export function auditedOutcome(
 ): AuditedOutcome | null {
   if (isPlanRequest(name, body)) return null;
   const { permission, changes } = ENDPOINTS[name];
-  const isAudited = AUDITED.has(permission) || name === 'messageSend';
+  const isAudited = AUDITED.has(permission) || name === 'messageSend' || name === 'messageReplay';
   if (outcome.ok)
     return outcome.audited ?? (isAudited && outcome.lookedOnly !== true ? { outcome: 'done' } : null);
   const { refusal } = outcome;

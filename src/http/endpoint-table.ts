@@ -28,6 +28,7 @@ import * as members from './endpoints/members.ts';
 import * as messages from './endpoints/messages.ts';
 import * as notifications from './endpoints/notifications.ts';
 import * as passwords from './endpoints/passwords.ts';
+import * as positions from './endpoints/positions.ts';
 import * as protection from './endpoints/protection.ts';
 import * as queueChanges from './endpoints/queue-changes.ts';
 import * as readers from './endpoints/readers.ts';
@@ -81,6 +82,7 @@ const HANDLERS: Readonly<Record<StatelessName, ServedEndpoint>> = {
   ...liftFence,
   ...members,
   ...messages,
+  ...positions,
   ...grants,
   ...requests,
   ...notifications,

@@ -141,7 +141,10 @@ const SCOPE_RULES: ReadonlyMap<string, ScopeRule> = new Map(
         : ownedGroup(question, textAt(question.body, 'consumer', 'consumerGroup')),
     allocate: granted((question) => ownedGroup(question, textAt(question.body, 'consumerGroup'))),
     gatewayList: consumerGroup,
+    consumerGroupPositions: consumerGroup,
     messageSend: grantedTo('write'),
+    // On Streams the messages take the memory of the topic's master, and stock consumers of other groups see them.
+    messageReplay: (question) => granted(consumerGroup)(question) ?? grantedTo('write')(question),
     messageTail: grantedTo('read'),
     topicRemove: topic,
     topicChange: topic,

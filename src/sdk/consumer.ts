@@ -12,6 +12,7 @@ import {
 import { GroupMember } from './consuming/group-member.ts';
 import { type LoopDelivery, MessageLoop } from './consuming/message-loop.ts';
 import { type ConsumerInit, checkOptions } from './consuming/options.ts';
+import { ON_PASSED, type OnPassed } from './consuming/positions.ts';
 import { kindsWithoutClient } from './external/installed-clients.ts';
 import { openKafkaSource } from './external/kafka/source.ts';
 import { openRocketmqSource } from './external/rocketmq-source.ts';
@@ -118,10 +119,12 @@ export class Consumer<Value = unknown> {
     if (!checked.ok) return checked;
     if (this.#member !== null || this.#isClosed || options.signal?.aborted) return accepted(null);
     const demand: Demand | undefined = Reflect.get(options, DEMAND);
+    const onPassed: OnPassed | undefined = Reflect.get(options, ON_PASSED);
     const settings = {
       ...checked.value,
       ...reading,
       retriesForEver: Reflect.get(options, NO_DEAD_LETTERS) === true,
+      onPassed,
       demand,
       cluster,
       idc: idc.value,

@@ -149,7 +149,7 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
     message: OutgoingMessage<BodyOf<Schemas, Topic>>,
     options?: SendOptions,
   ): Promise<SendOutcome> {
-    return this.#send(topic, [message], options).then(([outcome]) =>
+    return this.#send(topic, [message], options, 'single').then(([outcome]) =>
       must(outcome, 'a message has an outcome'),
     );
   }
@@ -167,7 +167,7 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
       return Promise.resolve(
         this.#refuse([idOf(messages)], wrongInput('messages', messages, 'an array').refusal),
       );
-    return messages.length === 0 ? Promise.resolve([]) : this.#send(topic, [...messages], options);
+    return messages.length === 0 ? Promise.resolve([]) : this.#send(topic, [...messages], options, 'batch');
   }
 
   /**
@@ -199,11 +199,16 @@ export class Producer<Schemas extends TopicSchemas = Record<never, never>> {
     return this.close();
   }
 
-  #send(topic: string, messages: readonly unknown[], options: unknown): Promise<SendOutcome[]> {
+  #send(
+    topic: string,
+    messages: readonly unknown[],
+    options: unknown,
+    call: 'single' | 'batch',
+  ): Promise<SendOutcome[]> {
     const telemetry = openTelemetry();
     return telemetry === null
       ? this.#sendWith(null, topic, messages, options)
-      : inSendSpan(telemetry, topic, messages, (carried) =>
+      : inSendSpan(telemetry, topic, { messages, isBatch: call === 'batch' }, (carried) =>
           this.#sendWith(carried, topic, messages, options),
         );
   }

@@ -48,11 +48,30 @@ export type ReceivedMessage = {
   readonly properties: Readonly<Record<string, string>>;
   /** When it was sent, by the producer's clock: milliseconds since 1970-01-01 UTC. */
   readonly bornWallMs: number;
-  /** Set for a copy that `pollux message resend`, or the resend of a dead letter, has made. */
+  /** Set for a copy that `pollux message resend`, the resend of a dead letter, or a replay from an archive has made. */
   readonly isResent?: true;
   /** Only on Kafka: the record itself, whose key and headers need not be text, and whose value may be null. */
   readonly record?: KafkaRecord;
 };
+
+/** Marks a message that a replay has sent to a whole topic. Its value is the `bornWallMs` of the first send. */
+export const REPLAYED_PROPERTY = 'pollux-replayed';
+
+/** Gives a replayed message its first time and `isResent`, in place of the property that has carried them. */
+export function withFirstSend(message: ReceivedMessage): ReceivedMessage {
+  if (message.properties[REPLAYED_PROPERTY] === undefined) return message;
+  const { [REPLAYED_PROPERTY]: firstWallMs = '', ...properties } = message.properties;
+  if (!/^\d{1,15}$/.test(firstWallMs)) return message;
+  const { record } = message;
+  const headers = record?.headers.filter(([name]) => name !== REPLAYED_PROPERTY) ?? [];
+  return {
+    ...message,
+    ...(record && { record: { ...record, headers } }),
+    properties,
+    bornWallMs: Number(firstWallMs),
+    isResent: true,
+  };
+}
 
 export type EncodedMessage = { readonly fields: readonly (string | Buffer)[]; readonly bytes: number };
 

@@ -38,7 +38,7 @@ async function askForScope(options: RouteClientOptions): Promise<Result<Scope>> 
       if (asked.kind !== 'answered') scope = { ok: false, refusal: asked.refusal };
       else if (asked.answer.token === null) scope = accepted([]);
       else
-        scope = accepted(permitsAll(asked.answer.token, 'join') ? 'all' : applicationsIn(asked.answer.token));
+        scope = accepted(permitsAll(asked.answer.token, 'use') ? 'all' : applicationsIn(asked.answer.token));
       return scope.ok || !PASSING_REFUSALS.has(scope.refusal.code);
     },
   });

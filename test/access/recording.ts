@@ -49,6 +49,10 @@ function recordingBroker(effects: Effect[]): Partial<TopicBroker> {
     cancel: (place) => use('manage', [place]),
     tail: (place) => use('read', [place]),
     resend: (place, { consumerGroup }) => ofGroup({ places: [place], consumerGroup }, true),
+    replay: async (of) => {
+      await use('write', of.places);
+      return ofGroup(of, true);
+    },
     async reposition(places, { consumerGroup, isPlan }) {
       if (!isPlan) await ofGroup({ places, consumerGroup }, true);
       return accepted({ queues: [], notes: [], problems: [] });

@@ -36,6 +36,7 @@ const BODIES: Partial<Record<EndpointName, (names: Names) => readonly object[]>>
   ],
   allocate: ({ consumerGroup }) => [{ consumerGroup, members: [{ member: 'm' }] }],
   messageSend: () => [{ bodies: ['x'] }],
+  messageReplay: () => [{ messages: [{ id: 'x', properties: {}, bodyBase64: '', bornWallMs: 1 }] }],
   messageSearch: ({ topic }) => [{ topic, limit: 2 }, { limit: 100 }],
   messageResend: ({ on }) => [{ id: 'x', group: on === 'proxies' ? 'set-a' : on, queue: 0, position: '1' }],
   messageCancel: ({ on }) => [{ id: 'x', group: on === 'proxies' ? 'set-a' : on, queue: 0, position: '1' }],

@@ -2,13 +2,17 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { ArchivedMessage } from '../../src/archive/format/rows.ts';
-import { DAY_MS } from '../../src/archive/limits.ts';
-import { countReplay } from '../../src/archive/replay/outgoing.ts';
+import { ARCHIVE_LIMITS, DAY_MS } from '../../src/archive/limits.ts';
+import { GroupSender } from '../../src/archive/replay/group-sender.ts';
+import { countReplay, outgoingOf } from '../../src/archive/replay/outgoing.ts';
 import { selectForReplay } from '../../src/archive/replay/selection.ts';
-import { ReplaySender } from '../../src/archive/replay/sender.ts';
+import { TopicSender } from '../../src/archive/replay/sender.ts';
 import { withWorkspace } from '../../src/archive/workspace.ts';
+import { failureText } from '../../src/cli/outcome.ts';
 import type { RouteAnswer } from '../../src/contract/routes.ts';
+import type { AdminFailure } from '../../src/sdk/admin-client.ts';
 import type { Producer } from '../../src/sdk/producer.ts';
+import { withFirstSend } from '../../src/sdk/stream-message.ts';
 import { archiveFor, type Fields, SCOPE, SENT_WALL_MS } from './fixture.ts';
 
 const ROUTE = { topic: 'orders' } as RouteAnswer;
@@ -52,12 +56,15 @@ test("a key's order survives redeliveries, wrong clocks, moves and reused offset
 test('the plan counts over several pages, and names what the topic cannot get unchanged', async (t) => {
   const messages = archived(t, [
     { id: 'tombstone', record: { key: null, value: null, headers: [] } },
-    { id: 'large', body: Buffer.alloc(9 * 1024 * 1024) },
+    { id: 'large', body: Buffer.alloc(ARCHIVE_LIMITS.replay.pageBytes + 1) },
     { body: 'text', record: { key: null, value: Buffer.from('text'), headers: [] } },
   ]);
-  const count = await countReplay(messages, ROUTE);
+  const count = await countReplay(messages, (message) => outgoingOf(message, ROUTE));
   assert.deepEqual([count.messages, count.bodyBytes, count.leftOut], [1, 4, 2]);
-  assert.match(JSON.stringify(count.firstLeftOut), /tombstone.*Only Kafka.*large.*at most 1048576 bytes/);
+  assert.match(
+    JSON.stringify(count.firstLeftOut),
+    /tombstone.*Only a topic on Kafka.*large.*at most 1048576 bytes/,
+  );
 });
 
 test('a replay keeps to its rate, and no message overtakes a failed one of its key', async (t) => {
@@ -73,7 +80,7 @@ test('a replay keeps to its rate, and no message overtakes a failed one of its k
   for (const perSecond of [100, 1e6]) {
     sent.length = 0;
     const startedMs = performance.now();
-    const sender = new ReplaySender({ producer: { send }, route: ROUTE, perSecond, stop: t.signal });
+    const sender = new TopicSender({ producer: { send }, route: ROUTE, perSecond, stop: t.signal });
     await sender.run(
       archived(
         t,
@@ -85,4 +92,47 @@ test('a replay keeps to its rate, and no message overtakes a failed one of its k
     assert.deepEqual([sender.acknowledged, sender.unknown], [30, 1]);
     assert.match(sender.failure ?? '', /Message 30 was not acknowledged/);
   }
+});
+
+test('a consumer gets a replayed message with its first time, and without the property that carries it', async (t) => {
+  for await (const message of archived(t, [{ id: 'a', properties: { customer: '7' } }])) {
+    const outgoing = outgoingOf(message, ROUTE);
+    assert.ok(outgoing.ok);
+    const sent = { ...outgoing.value, id: 'a', key: null, properties: outgoing.value.properties ?? {} };
+    const { isResent, bornWallMs, properties } = withFirstSend({ ...sent, bornWallMs: Date.now() });
+    assert.deepEqual([isResent, bornWallMs, properties], [true, SENT_WALL_MS, { customer: '7' }]);
+  }
+});
+
+test('a replay to one group repeats only what is not acknowledged, and stops at a refusal', async (t) => {
+  const failures: (AdminFailure | null)[] = [
+    { kind: 'outcomeUnknown', detail: 'no answer' },
+    null,
+    null,
+    { kind: 'refused', node: 'a', refusal: { code: 'notPermitted', message: 'no grant' } },
+  ];
+  const requests: string[] = [];
+  const sender = new GroupSender({
+    request: async ({ messages }) => {
+      requests.push(messages.map(({ id }) => id).join());
+      const failure = failures.shift();
+      return failure ? { ok: false, failure } : { ok: true, value: { stored: [0] }, node: 'a' };
+    },
+    describe: failureText,
+    perSecond: 1e6,
+    stop: t.signal,
+  });
+  const halfRequest = Buffer.alloc(ARCHIVE_LIMITS.replay.requestBytes / 2);
+  await sender.run(
+    archived(t, [
+      { id: 'a', body: halfRequest },
+      { id: 'too large', body: Buffer.concat([halfRequest, halfRequest]) },
+      { id: 'b' },
+      { id: 'c', body: halfRequest },
+      { id: 'never', body: halfRequest },
+    ]),
+  );
+  assert.deepEqual(requests, ['a,b', 'a,b', 'b', 'c']);
+  assert.deepEqual([sender.acknowledged, sender.unknown], [2, 0]);
+  assert.match(sender.failure ?? '', /no grant/);
 });

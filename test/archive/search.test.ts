@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { readFileSync, truncateSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { must } from '../../src/core/primitives/assert.ts';
 import { archiveFor, FOLDER, SENT_WALL_MS } from './fixture.ts';
@@ -61,9 +62,9 @@ test('damaged and unknown files are named, and hide no other file', async (t) =>
   await addParquetFile({ key: 'k', bornWallMs: 2, body: randomBytes(50_000) });
   await append({ key: 'k', bornWallMs: 3 });
   const [cut = '', flipped = '', emptied = ''] = await Promise.all([1, 2, 3].map(pathOf));
-  truncateSync(store.localPath(cut), 100);
-  truncateSync(store.localPath(emptied), 0);
-  writeFileSync(store.localPath(flipped), readFileSync(store.localPath(flipped)).fill(0, 20_000, 20_010));
+  truncateSync(join(store.name, cut), 100);
+  truncateSync(join(store.name, emptied), 0);
+  writeFileSync(join(store.name, flipped), readFileSync(join(store.name, flipped)).fill(0, 20_000, 20_010));
   const later = `${FOLDER}/day=2026-03-01/v2-new.parquet`;
   const coverage = `${FOLDER}/_coverage/other.json`;
   for (const path of [later, coverage, `${FOLDER}/.DS_Store`]) await store.write(path, Buffer.from('?'));
@@ -93,4 +94,17 @@ test('a search follows messages whose files are compacted after each of two list
   t.mock.method(store, 'list', listThenCompact, { times: 2 });
   const { messages, problems } = await find('moving');
   assert.deepEqual([messages.length, problems], [1, []]);
+});
+
+test('a key with spaces at its ends is found, and so is a key that was pasted with spaces', async (t) => {
+  const { addParquetFile, idsOf } = archiveFor(t);
+  await addParquetFile({ id: 'spaced', key: ' 4711 ' }, { id: 'plain', key: '4711' });
+  assert.deepEqual(await idsOf(' 4711 '), ['spaced', 'plain']);
+  assert.deepEqual(await idsOf('4711'), ['plain']);
+});
+
+test('an archive whose folder has a backslash and a bracket in its name is compacted and searched', async (t) => {
+  const { addParquetFile, idsOf } = archiveFor(t, { prefix: 'pollux-a\\b [c]-' });
+  await addParquetFile({ id: 'a' });
+  assert.deepEqual(await idsOf('a'), ['a']);
 });

@@ -1,6 +1,7 @@
 /** Every benchmark by the name it is asked for. README.md of this folder has a row for each, which a test compares. */
 
 import { archive } from './archive.ts';
+import { archiveSizes } from './archive-sizes.ts';
 import type { Benchmark } from './benchmark.ts';
 import { delayProxy } from './delay-proxy.ts';
 import { failover } from './failover.ts';
@@ -49,4 +50,5 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   governance,
   protection,
   archive,
+  'archive-sizes': archiveSizes,
 };

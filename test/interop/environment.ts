@@ -12,6 +12,7 @@ export const ENVIRONMENT = z
     INTEROP_CONTROLLER: z.enum(CONTROLLERS).default('jRaft'),
     INTEROP_RECORD: flag,
     INTEROP_KIND: z.enum(KINDS).optional(),
+    INTEROP_SEED: z.coerce.number().int().default(1),
     INTEROP_RELEASE: z.string().optional(),
   })
   .refine(

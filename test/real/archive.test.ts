@@ -4,10 +4,9 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, type TestContext, test } from 'node:test';
-import { must } from '../../src/core/primitives/assert.ts';
 import { streamKey } from '../../src/core/streams/keys.ts';
 import { masterOf } from '../interop/governance/streams.ts';
-import { ArchiveUser, says, stop } from '../support/archive/archive-user.ts';
+import { ArchiveUser, stop } from '../support/archive/archive-user.ts';
 import {
   DISK_MEGABYTES,
   killInOtherSteps,
@@ -75,7 +74,7 @@ async function survivesFaults(t: TestContext, ground: Ground): Promise<void> {
   await (await masterOf(ground, 'failing')).redis.kill();
   await traffic.flows();
   await traffic.stop();
-  await user.hasEachOnce(traffic.acknowledged);
+  await user.isCompleteWith(traffic.acknowledged);
   assert.match(await stop(archiver), /wrote \d+ messages .*\.parquet/);
   await replaysInOrder(user, traffic, client, replay);
 }
@@ -94,12 +93,42 @@ async function usesBucket(t: TestContext, ground: Ground, fault: 'kill' | 'freez
   await replaysInOrder(user, traffic, client, replay);
 }
 
+async function erasesFromVersionedBucket(t: TestContext, ground: Ground): Promise<void> {
+  const { user: inFolder, traffic } = await teamFor(t, ground, 'versions');
+  const s3 = await startS3();
+  await s3.enableVersioning();
+  const environment = { ...inFolder.setUp.environment, ...s3.environment };
+  const user = new ArchiveUser({ ...inFolder.setUp, location: s3.url, environment });
+  t.after(() => user.killAll().then(s3.close));
+  await s3.leaveOldVersion(
+    'cluster=default/topic=versions/_segments/day=2027-01-01/v1-1-1-ab-00000000.jsonl',
+  );
+  const first = user.start();
+  await traffic.flows();
+  await user.hasEachOnce(traffic.acknowledged);
+  await stop(first);
+  const second = user.start();
+  await traffic.flows();
+  await traffic.stop();
+  await user.hasEachOnce(traffic.acknowledged);
+  const { code, stdout, stderr } = await user.erase('--key 订单-0');
+  assert.equal(code, 0, stderr);
+  assert.match(stdout, /erased [1-9]\d* messages?, and deleted 1 old version/);
+  await stop(second);
+  assert.deepEqual(await s3.oldVersions(), []);
+  assert.match((await user.find('订单-0')).stderr, /no such message.*erased on purpose 1 time/s);
+  await user.hasEachOnce(traffic.acknowledged.filter(({ key }) => key !== '订单-0'));
+}
+
 async function showsGaps(t: TestContext, ground: Ground): Promise<void> {
   const { user, traffic, redis, stream, writeAsStock } = await teamFor(t, ground, 'gaps');
   await traffic.stop();
   const first = user.start();
-  await user.hasEachOnce(traffic.acknowledged);
+  await user.isCompleteWith(traffic.acknowledged);
   await stop(first);
+  const mistyped = await new ArchiveUser({ ...user.setUp, location: `${user.setUp.location}z` }).start()
+    .ended;
+  assert.match(mistyped.stderr, /has already read from topic gaps.*folders beside it.*\/gaps\./);
   const sentWallMs = Date.now();
   await writeAsStock('skipped');
   await operate(ground, 'consumer-group skip gaps --to now');
@@ -107,10 +136,10 @@ async function showsGaps(t: TestContext, ground: Ground): Promise<void> {
   await redis.xtrim(stream, 'MAXLEN', 0);
   await redis.xadd(stream, '*', 'no', 'message');
   user.start();
-  for (const cause of ['skipped', 'removed', 'unreadable']) await user.showsGap('gaps', cause, sentWallMs);
+  await user.showsGap('gaps', sentWallMs);
   const { code, stderr } = await user.find('trimmed');
   assert.equal(code, 1);
-  assert.match(stderr, /no such message.*GAP from .* 1 message was removed from queue 0/s);
+  assert.match(stderr, /no such message.*GAP from .* has passed up to 3 messages in queue 0 of steady/s);
 }
 
 async function refusesMisuse(t: TestContext, ground: Ground): Promise<void> {
@@ -139,8 +168,7 @@ async function sharesQueues(t: TestContext, ground: Ground): Promise<void> {
   await user.isCompleteWith(traffic.acknowledged);
   await user.isCompleteWith(traffic.acknowledged);
   const elsewhere = new ArchiveUser({ ...user.setUp, location: `${user.setUp.location}-elsewhere` }).start();
-  t.after(() => elsewhere.kill());
-  await says(must(archivers[0], 'it has started'), /has a gap.*does not write them to this archive/);
+  assert.match((await elsewhere.ended).stderr, /has already read from topic shared, but not for the archive/);
   for (const printed of await Promise.all(archivers.map(stop))) assert.match(printed, /archived [1-9]/);
 }
 
@@ -164,7 +192,11 @@ describe('the archive on Streams', { concurrency: true }, () => {
   test('a silent S3 server loses nothing', { ...needsS3, ...long('topics') }, async (t) =>
     usesBucket(t, await ground.get(), 'freeze'),
   );
-  test('skipped, trimmed and unreadable messages are gaps', async (t) => showsGaps(t, await ground.get()));
+  test('no version in a bucket keeps an erased message', needsS3, async (t) =>
+    erasesFromVersionedBucket(t, await ground.get()),
+  );
+  test('a mistyped folder is refused, and skipped, trimmed and unreadable messages are gaps', async (t) =>
+    showsGaps(t, await ground.get()));
   test('an archiver needs an alert, and a replay needs a grant', async (t) =>
     refusesMisuse(t, await ground.get()));
   test('archivers die in compactions, are missed, and share queues', long('topics'), async (t) =>

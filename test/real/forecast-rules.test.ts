@@ -59,6 +59,26 @@ test('memory and disk are full when the trend of their peaks reaches the limit',
   ]);
 });
 
+test('a weekly peak that grows is a trend, and one that has grown once is not', () => {
+  const weekly = (peakOn: (day: number) => number) => (day: number) =>
+    Math.floor(day) % 7 === 6 ? peakOn(Math.floor(day)) : 200;
+  const history = [
+    ...memory(
+      'weekly',
+      weekly((day) => 260 + 30 * day),
+    ),
+    ...memory(
+      'once',
+      weekly((day) => (day < 20 ? 440 : 860)),
+    ),
+  ];
+  assertForecasts(history, [
+    [21.5, growth('weekly'), 210],
+    [21.5, daysLeft('weekly'), [1, 2]],
+    [21.5, growth('once'), 0],
+  ]);
+});
+
 test('an IDC is compared with the writes of both, through a failover', long('governance'), () => {
   const shareOfA = (day: number): number => (day < TUESDAY_NOON - 0.1 * HOUR ? 0.6 : 0);
   const node = (instance: string, isCurrent: Curve, total: (day: number) => number) => [

@@ -175,7 +175,7 @@ type Rule = {
  */
 const WITHOUT_MESSAGES =
   `consumerGroupRemove consumerGroupPause consumerGroupResume topicNearSet rocketmqTopicChange rocketmqTopicRemove
-  gatewayList applicationRemove requestDecide silenceAdd silenceRemove webhookSecret webhookTest serviceRulesSet`.split(
+  consumerGroupPositions gatewayList applicationRemove requestDecide silenceAdd silenceRemove webhookSecret webhookTest serviceRulesSet`.split(
     /\s+/,
   );
 
@@ -191,6 +191,10 @@ async function rulesOf(
     messageSend: { may: 'granted', body: { bodies: [SECRET] } },
     messageTail: { may: 'granted', body: {}, shows: true },
     messageResend: { may: 'granted', body: { id, group, queue, position } },
+    messageReplay: {
+      may: 'granted',
+      body: { messages: [{ id: 'replayed', properties: {}, bodyBase64: '', bornWallMs: 1 }] },
+    },
     deadLetterList: { may: 'granted', shows: true },
     deadLetterGet: { may: 'granted', shows: true },
     deadLetterResend: { may: 'granted', body: { ids: [first?.id] } },

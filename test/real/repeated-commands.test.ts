@@ -28,7 +28,15 @@ type Exception = { readonly command?: string; readonly calls?: EndpointName; rea
 const NEW_EACH_TIME: readonly Exception[] = [
   { command: 'topic send', calls: 'messageSend', job: 'sends a message' },
   { command: 'message resend', calls: 'messageResend', job: 'sends a further copy of a message' },
-  { command: 'archive replay', job: 'sends archived messages again, and asks first at a terminal' },
+  {
+    command: 'archive replay',
+    calls: 'messageReplay',
+    job: 'sends archived messages again, and asks first at a terminal',
+  },
+  {
+    command: 'archive erase',
+    job: 'asks no node, and `archive/erase.test.ts` shows that a second run erases nothing',
+  },
   { command: 'application webhook-test', calls: 'webhookTest', job: 'sends a test message' },
   { command: 'secure certificate', job: 'renews a certificate, and the former one stays valid' },
   { command: 'tier backup', job: 'writes a newer backup' },

@@ -16,8 +16,9 @@ import { METRICS } from '../../src/platform/metrics.ts';
 import { applyEncoded, encodeSnapshot } from '../core/state/encoded-state.ts';
 import { buildDeclarations } from '../support/declarations.ts';
 import { repositoryRoot } from '../support/repository.ts';
-import { type Asked, askedBy } from './command-lines.ts';
+import { askedBy } from './command-lines.ts';
 import { differences, isFields } from './compare.ts';
+import { expectedRequests } from './corrections.ts';
 import { exportLines, type PackageExports, packageExports } from './package-exports.ts';
 import { type LogLine, markOf } from './released-log.ts';
 import { FIRST_RELEASE, fixturePath, RELEASES, readFixture } from './releases.ts';
@@ -81,7 +82,7 @@ for (const release of RELEASES)
       const directory = mkdtempSync(path.join(tmpdir(), 'pollux-lines-'));
       const backup = fixturePath(release, 'tier.backup');
       try {
-        const lines = Object.entries(readFixture<Record<string, Asked>>(release, 'command-lines.json'));
+        const lines = Object.entries(expectedRequests(release));
         assert.ok(lines.length > 50);
         for (const [line, asked] of lines)
           assert.deepEqual(differences(asked, await askedBy(runCli, line, directory, backup), line), []);

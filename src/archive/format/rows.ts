@@ -34,12 +34,16 @@ export const sentWallMsOf = ({ bornWallMs }: Delivery): number =>
 const wellFormed = (text: string | null | undefined): string | undefined =>
   text?.replace(/\p{Cs}/gu, '\ufffd');
 
+/** Only Streams have generations, and only Kafka has records. */
+export const isFromRocketmq = ({ generation, record }: Delivery): boolean =>
+  generation === 0 && record === undefined;
+
 /**
  * RocketMQ's proxy does not say which queue a message is from. So there an offset orders a key's messages only on an
- * ordered topic, where they share one queue. Only Streams have generations, and only Kafka has records.
+ * ordered topic, where they share one queue.
  */
-const positionOf = ({ entryId, generation, record }: Delivery, isOrdered: boolean): string | undefined =>
-  isOrdered || generation > 0 || record !== undefined ? entryId : undefined;
+const positionColumnOf = (message: Delivery, isOrdered: boolean): string | undefined =>
+  isOrdered || !isFromRocketmq(message) ? message.entryId : undefined;
 
 export function segmentLine(message: Delivery, archivedMicroseconds: number, isOrdered: boolean): string {
   const row: SegmentRow = {
@@ -54,7 +58,7 @@ export function segmentLine(message: Delivery, archivedMicroseconds: number, isO
     archived_at: archivedMicroseconds,
     broker_group: message.group,
     queue: message.queue,
-    position: positionOf(message, isOrdered),
+    position: positionColumnOf(message, isOrdered),
     kafka_record: encodeRecord(message),
   };
   return `${JSON.stringify(row)}\n`;
@@ -85,6 +89,9 @@ export const PARQUET_ROWS =
  * application has given the id of another one.
  */
 export const MESSAGE_IDENTITY = 'md5(to_json([id, key, md5(body)]))';
+
+/** Whether a row has one of the keys in the parameter `$keys`. */
+export const HAS_KEY = "(list_contains($keys, key) OR list_has_any($keys, string_split(rocketmq_keys, ' ')))";
 
 const rowSchema = z.object({
   id: z.string(),

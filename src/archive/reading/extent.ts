@@ -1,8 +1,26 @@
 /** What an answer from the archive covers: each topic's complete period, its gaps, and the files that were not read. */
-import { groupBy } from '../../core/primitives/lists.ts';
+import { groupBy, sortedBy } from '../../core/primitives/lists.ts';
 import { ArchiveError } from '../archive-error.ts';
-import { type ArchiveCoverage, type ArchiveGap, readCoverage } from '../format/coverage.ts';
-import { clusterFolder, isCoveragePath, topicFolder, topicOf } from '../format/paths.ts';
+import {
+  type ArchiveCoverage,
+  type ArchiveGap,
+  mergeGaps,
+  readCoverage,
+  unprovenUntil,
+} from '../format/coverage.ts';
+import {
+  chainOf,
+  clusterFolder,
+  type DataFile,
+  dataFileOf,
+  dayOf,
+  erasureWallMsOf,
+  isCoveragePath,
+  topicFolder,
+  topicOf,
+} from '../format/paths.ts';
+import { holesIn, namedSpans } from '../format/spans.ts';
+import { ARCHIVE_LIMITS } from '../limits.ts';
 import type { ArchiveStore, StoredFile } from '../stores/store.ts';
 
 /** Both ends are included. */
@@ -15,9 +33,13 @@ export type FileProblem = { readonly path: string; readonly message: string };
 
 export type TopicExtent = {
   readonly topic: string;
-  /** The period for which the archive has every message, except in gaps. Null if the tier has confirmed none. */
+  /** The period for which the archive has every message, except in gaps. Null if none is proven. */
   readonly complete: TimeRange | null;
+  /** The period that release 0.5.0 has called complete, without proof. */
+  readonly unproven: TimeRange | null;
   readonly gaps: readonly ArchiveGap[];
+  /** When messages were erased on purpose, oldest first. */
+  readonly erasuresWallMs: readonly number[];
 };
 
 export type ArchiveExtent = {
@@ -41,20 +63,61 @@ export async function listScope(
   );
 }
 
-function completePeriod({
-  startedWallMs,
-  expiredWallMs,
-  confirmedWallMs,
-}: ArchiveCoverage): TimeRange | null {
-  const fromWallMs = Math.max(startedWallMs, expiredWallMs);
-  return confirmedWallMs > fromWallMs ? { fromWallMs, untilWallMs: confirmedWallMs } : null;
+const periodOf = (fromWallMs: number, untilWallMs: number): TimeRange | null =>
+  untilWallMs > fromWallMs ? { fromWallMs, untilWallMs } : null;
+
+/** The files that the coverage names, and that none of the listed files stands for. */
+function missingFiles({ files: named, proof }: ArchiveCoverage, listed: readonly DataFile[]): ArchiveGap[] {
+  const present = chainOf(listed);
+  return namedSpans(named)
+    .flatMap(([writer, span]) => holesIn(span, present[writer]))
+    .map(([fromWallMs, untilWallMs]) => ({
+      fromWallMs: Math.max(
+        proof?.fromWallMs ?? 0,
+        fromWallMs - (proof?.lagMs ?? 0) - ARCHIVE_LIMITS.lossReportMs,
+      ),
+      untilWallMs,
+      cause: 'missingFile',
+      detail: `Files are missing from the archive, first from its day ${dayOf(fromWallMs)}.`,
+    }))
+    .filter(({ fromWallMs, untilWallMs }) => fromWallMs <= untilWallMs);
 }
 
-export async function readExtent(
+function topicExtent(
+  topic: string,
+  coverage: ArchiveCoverage | null,
+  files: readonly StoredFile[],
+): TopicExtent {
+  const erasuresWallMs = sortedBy(
+    files.flatMap(({ path }) => erasureWallMsOf(path) ?? []),
+    (wallMs) => wallMs,
+  );
+  if (coverage === null) return { topic, complete: null, unproven: null, gaps: [], erasuresWallMs };
+  const { proof, startedWallMs, expiredWallMs } = coverage;
+  const listed = files.flatMap((file) => dataFileOf(file) ?? []);
+  return {
+    topic,
+    complete: proof && periodOf(Math.max(proof.fromWallMs, expiredWallMs), proof.checkpoint.wallMs),
+    unproven: periodOf(
+      Math.max(startedWallMs, expiredWallMs),
+      Math.min(unprovenUntil(coverage), proof?.fromWallMs ?? Number.POSITIVE_INFINITY),
+    ),
+    gaps: mergeGaps([...coverage.gaps, ...missingFiles(coverage, listed)]),
+    erasuresWallMs,
+  };
+}
+
+/** The topics' coverage, as it was before the search began. */
+export type ScopeCoverage = {
+  readonly byTopic: ReadonlyMap<string, ArchiveCoverage | null>;
+  readonly problems: readonly FileProblem[];
+};
+
+export async function readScopeCoverage(
   store: ArchiveStore,
   listing: readonly StoredFile[],
-): Promise<ArchiveExtent> {
-  const topics: TopicExtent[] = [];
+): Promise<ScopeCoverage> {
+  const byTopic = new Map<string, ArchiveCoverage | null>();
   const problems: FileProblem[] = [];
   for (const [topic, files] of groupBy(listing, ({ path }) => topicOf(path) ?? '')) {
     const { coverage, unreadable } = await readCoverage(
@@ -63,7 +126,13 @@ export async function readExtent(
     );
     for (const { path } of unreadable)
       problems.push({ path, message: 'It is damaged or from a later release, and may record further gaps.' });
-    topics.push({ topic, complete: coverage && completePeriod(coverage), gaps: coverage?.gaps ?? [] });
+    byTopic.set(topic, coverage);
   }
-  return { topics, problems };
+  return { byTopic, problems };
+}
+
+/** `listed` has to include a listing that began after the coverage was read, or new files would seem to be missing. */
+export function extentOf({ byTopic }: ScopeCoverage, listed: readonly StoredFile[]): TopicExtent[] {
+  const ofTopics = groupBy(listed, ({ path }) => topicOf(path) ?? '');
+  return [...byTopic].map(([topic, coverage]) => topicExtent(topic, coverage, ofTopics.get(topic) ?? []));
 }

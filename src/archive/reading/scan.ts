@@ -8,7 +8,14 @@ import { ARCHIVE_LIMITS } from '../limits.ts';
 import { firstFiles, type LocalFile, type VerifiedFiles, verifyFiles } from '../local-files.ts';
 import { type ArchiveStore, type StoredFile, TEMPORARY_FOLDER } from '../stores/store.ts';
 import { QueryError, type Workspace } from '../workspace.ts';
-import { type ArchiveExtent, type ArchiveScope, type FileProblem, listScope, readExtent } from './extent.ts';
+import {
+  type ArchiveExtent,
+  type ArchiveScope,
+  extentOf,
+  type FileProblem,
+  listScope,
+  readScopeCoverage,
+} from './extent.ts';
 
 export const READER_THREADS = Math.min(availableParallelism(), ARCHIVE_LIMITS.queryThreads);
 
@@ -35,7 +42,7 @@ export class ArchiveScan {
   readonly #workspace: Workspace;
   readonly #visitor: ScanVisitor;
   readonly #problems: FileProblem[] = [];
-  readonly #listed = new Set<string>();
+  readonly #listed = new Map<string, StoredFile>();
   #hasMissedFile = false;
   #totalBytes = 0;
   #doneBytes = 0;
@@ -52,12 +59,17 @@ export class ArchiveScan {
    */
   async run(scope: ArchiveScope): Promise<ArchiveExtent> {
     const first = await listScope(this.#store, scope);
-    const { topics, problems } = await readExtent(this.#store, first);
+    const coverage = await readScopeCoverage(this.#store, first);
     await this.#scanNew(first, scope);
     for (let listing = 1; listing < ARCHIVE_LIMITS.listings; listing += 1) {
       this.#hasMissedFile = false;
       await this.#scanNew(await listScope(this.#store, scope), scope);
-      if (!this.#hasMissedFile) return { topics, problems: [...problems, ...this.#problems] };
+      const topics = extentOf(coverage, [...this.#listed.values()]);
+      // Only the second listing began after the coverage was read, so it takes a third to be sure that a file is missing.
+      const isUnsure =
+        listing === 1 && topics.some(({ gaps }) => gaps.some(({ cause }) => cause === 'missingFile'));
+      if (!this.#hasMissedFile && !isUnsure)
+        return { topics, problems: [...coverage.problems, ...this.#problems] };
     }
     throw new ArchiveError(
       'Archivers replace the newest files faster than they can be read. End the time range earlier.',
@@ -66,7 +78,7 @@ export class ArchiveScan {
 
   async #scanNew(listing: readonly StoredFile[], { fromWallMs, untilWallMs }: ArchiveScope): Promise<void> {
     const unseen = listing.filter(({ path }) => !this.#listed.has(path));
-    for (const { path } of unseen) this.#listed.add(path);
+    for (const file of unseen) this.#listed.set(file.path, file);
     for (const { path } of unseen.filter(isForeignData))
       this.#problems.push({ path, message: 'A later release or another program has written it.' });
     const inRange = unseen
@@ -139,6 +151,7 @@ export class ArchiveScan {
 
   #note({ damaged, gone }: VerifiedFiles): void {
     if (gone.length > 0) this.#hasMissedFile = true;
+    for (const { path } of gone) this.#listed.delete(path);
     for (const { path } of damaged)
       this.#problems.push({ path, message: 'It is damaged: its content does not match its checksum.' });
   }

@@ -7,7 +7,7 @@ import { type ArchiveExtent, type ArchiveScope, IN_RANGE } from './extent.ts';
 import { ArchiveScan, READER_THREADS, type ScanVisitor } from './scan.ts';
 
 export type ArchiveSearch = ArchiveScope & {
-  /** An id, a key or a trace id. Without it, every message in the range matches. */
+  /** An id, a key or a trace id, perhaps with spaces around it. Without it, every message in the range matches. */
   readonly text: string | undefined;
   readonly inBodies: boolean;
   readonly limit: number;
@@ -41,15 +41,26 @@ END`;
  * Each condition gets a scan of its own, which skips row groups by their statistics and reads only the condition's
  * column. One scan with OR would decompress every body.
  */
-function queryOf(rows: Sql, { text, inBodies, fromWallMs, untilWallMs }: ArchiveSearch, count: number): Sql {
-  const conditions =
-    text === undefined ? ['true'] : [...NAME_CONDITIONS, ...(inBodies ? [BODY_CONDITION] : [])];
+function queryOf(rows: Sql, search: ArchiveSearch, count: number): Sql {
+  const { text: typed, inBodies, fromWallMs, untilWallMs } = search;
+  // Spaces around a text usually come from pasting it, but an id or a key may have them too.
+  const text = typed?.trim();
+  const spaced = typed === undefined || typed === text ? null : { typed };
+  const more = [...(spaced ? ['id = $typed', 'key = $typed'] : []), ...(inBodies ? [BODY_CONDITION] : [])];
+  const conditions = text === undefined ? ['true'] : [...NAME_CONDITIONS, ...more];
   const scans = conditions.map((condition) => `FROM (${rows.text}) WHERE ${IN_RANGE} AND ${condition}`);
   return {
     text: `
       SELECT *, ${MESSAGE_IDENTITY} AS identity, epoch_us(archived_at) AS archived_us
       FROM (FROM (${scans.join(' UNION ALL ')}) ORDER BY sent_at, archived_at LIMIT $count)`,
-    parameters: { ...rows.parameters, fromWallMs, untilWallMs, count, ...(text !== undefined && { text }) },
+    parameters: {
+      ...rows.parameters,
+      fromWallMs,
+      untilWallMs,
+      count,
+      ...(text !== undefined && { text }),
+      ...spaced,
+    },
   };
 }
 

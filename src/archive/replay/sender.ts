@@ -1,5 +1,5 @@
 /**
- * Sends a replay's messages. A message waits for the acknowledgement of its key's previous message, because a retry
+ * Sends a replay's messages to a topic. A message waits for the acknowledgement of its key's previous message, because a retry
  * could otherwise overtake it. For the same reason, the first failure ends the replay.
  */
 import type { RouteAnswer } from '../../contract/routes.ts';
@@ -20,11 +20,19 @@ type SenderSettings = {
   readonly stop: AbortSignal;
 };
 
-export class ReplaySender {
-  acknowledged = 0;
+export type Sender = {
+  readonly acknowledged: number;
   /** The number of messages that may or may not have been written. */
-  unknown = 0;
+  readonly unknown: number;
   /** Why the replay has failed, if it has. */
+  readonly failure: string | null;
+  /** Resolves when every send that it has begun has ended, also after a failure or a stop. */
+  run(messages: AsyncIterable<ArchivedMessage>): Promise<void>;
+};
+
+export class TopicSender implements Sender {
+  acknowledged = 0;
+  unknown = 0;
   failure: string | null = null;
   readonly #settings: SenderSettings;
   /** The sends that have not ended, oldest first. */
@@ -37,7 +45,6 @@ export class ReplaySender {
     this.#settings = settings;
   }
 
-  /** Resolves when every send that it has begun has ended, also after a failure or a stop. */
   async run(messages: AsyncIterable<ArchivedMessage>): Promise<void> {
     const { route, perSecond, stop } = this.#settings;
     // With at most a second's messages in flight, none times out while it waits for the topic's rate limit.

@@ -6,24 +6,19 @@ import { must } from '../../core/primitives/assert.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import { Consumer } from '../../sdk/consumer.ts';
 import { type Delivery, NO_DEAD_LETTERS } from '../../sdk/consuming/delivery.ts';
+import { ON_PASSED, type OnPassed } from '../../sdk/consuming/positions.ts';
 import { pause } from '../../sdk/limits.ts';
 import { RouteClient } from '../../sdk/route-client.ts';
 import type { SdkEvent } from '../../sdk/sdk-event.ts';
 import { ArchiveError } from '../archive-error.ts';
 import { topicFolder } from '../format/paths.ts';
+import { checkClientPackages } from '../libraries.ts';
 import { ARCHIVE_LIMITS } from '../limits.ts';
 import type { SdkAccess } from '../sdk-access.ts';
 import { type ArchiveStore, TEMPORARY_FOLDER } from '../stores/store.ts';
 import { withWorkspace } from '../workspace.ts';
-import type { GapReport } from './coverage-keeper.ts';
-import {
-  type ArchiveGroup,
-  type AskTier,
-  acknowledgedUntil,
-  askForView,
-  gapsOf,
-  membersOf,
-} from './tier-view.ts';
+import { type ArchiveGroup, checkOnlyReader } from './preflight.ts';
+import { type AskTier, observationOf } from './tier-view.ts';
 import type { ArchiverLog } from './topic-context.ts';
 import { TopicWriter } from './topic-writer.ts';
 
@@ -61,6 +56,8 @@ export class Archiver {
    */
   async run(stop: AbortSignal): Promise<Result<number>> {
     const { topics, store, log } = this.#settings;
+    const alone = await this.#checkOnlyReader(stop);
+    if (!alone.ok) return alone;
     await this.#open();
     const consumer = this.#newConsumer();
     const started = consumer.start();
@@ -71,25 +68,61 @@ export class Archiver {
     await consumer.close();
     await this.#attempt('The next archiver has to compact the last segments', async () => {
       for (const { coverage, compactor } of this.#writers.values()) {
-        await coverage.saveGaps();
+        await coverage.save();
         while (compactor.hasWork) await compactor.compact();
       }
     });
     return accepted(this.#archived);
   }
 
+  /** The tier may need a moment for its first sample of a new consumer group. */
+  async #checkOnlyReader(stop: AbortSignal): Promise<Result<null>> {
+    const { ask, log, store } = this.#settings;
+    const endMs = performance.now() + ARCHIVE_LIMITS.proof.firstSampleMs;
+    for (;;) {
+      const checked = await checkOnlyReader(store, await ask(), this.#settings);
+      if (checked.ok || checked.refusal.code !== 'stale' || performance.now() >= endMs) return checked;
+      log.warn('first sample', `The archiver waits. ${checked.refusal.message}`);
+      await pause(ARCHIVE_LIMITS.retryMs, stop);
+      stop.throwIfAborted();
+    }
+  }
+
   async #open(): Promise<void> {
-    const { cluster, topics, store, log } = this.#settings;
+    const { cluster, consumerGroup, topics, store, log } = this.#settings;
     // A missing package or temporary folder should not show only at the first compaction.
     await withWorkspace({ threads: 1 }, async () => undefined);
     for (const topic of topics) {
-      const context = { store, topic, folder: topicFolder(cluster, topic), log };
-      this.#writers.set(topic, new TopicWriter(context, this.#name, (await this.#routeOf(topic)).order));
+      const route = await this.#routeOf(topic);
+      await checkClientPackages(route);
+      const { lingerMs } = ARCHIVE_LIMITS;
+      const context = {
+        store,
+        cluster,
+        topic,
+        consumerGroup,
+        folder: topicFolder(cluster, topic),
+        lingerMs,
+        log,
+      };
+      this.#writers.set(topic, new TopicWriter(context, this.#name, route.order));
     }
-    // An expiry comes before the first write, so that a restart with a shorter `keepMs` can free a full disk.
+    await this.#checkStore();
+    // The other archivers have to know this one before its consumer starts, so a failure of this write ends the start.
+    for (const { coverage } of this.#writers.values()) await coverage.save();
     await this.#maintain();
-    // The first fetch ends the evidence of what the brokers have dropped while no archiver ran.
     await this.#check();
+  }
+
+  async #checkStore(): Promise<void> {
+    const { store, keepMs, log } = this.#settings;
+    const warnings = await store.checkRights().catch(async (error: unknown) => {
+      if (keepMs === null) throw error;
+      // The disk may be full, and a restart with a shorter `keepMs` has to be able to free it.
+      for (const writer of this.#writers.values()) await writer.maintain(keepMs);
+      return store.checkRights();
+    });
+    for (const warning of warnings) log.warn(warning, warning);
   }
 
   #newConsumer(): Consumer {
@@ -104,6 +137,8 @@ export class Archiver {
       batchHandler: (messages: readonly Delivery[]) => this.#archive(messages),
       onEvent: (event: SdkEvent) => this.#onEvent(event),
       [NO_DEAD_LETTERS]: true,
+      [ON_PASSED]: ((topic, first, count) =>
+        this.#writers.get(topic)?.notePassed(first, count)) satisfies OnPassed,
     };
     return new Consumer(options);
   }
@@ -116,24 +151,20 @@ export class Archiver {
 
   #onEvent(event: SdkEvent): void {
     if (event.type === 'problem' && event.code === 'messagesTrimmed')
-      this.#noteGap(event.topic, { cause: 'removed', detail: event.detail });
+      this.#reportLoss(event.topic, event.detail);
     else if (event.type === 'problem' || event.type === 'nodesRefused')
       this.#settings.log.warn(event.code, event.detail);
     else if (event.type === 'malformedEntry') {
       const detail = `Entry ${event.entryId} in queue ${event.queue} of ${event.group} lacks the fields of a message.`;
-      this.#noteGap(event.topic, { cause: 'unreadable', detail });
-    } else if (event.type === 'deadLetter') {
-      const detail = `Message ${event.id} became a dead letter. ${event.reason}`;
-      this.#noteGap(event.topic, { cause: 'unreadable', detail });
-    }
+      this.#reportLoss(event.topic, detail);
+    } else if (event.type === 'deadLetter')
+      this.#reportLoss(event.topic, `Message ${event.id} became a dead letter. ${event.reason}`);
   }
 
-  #noteGap(topic: string | undefined, report: GapReport): void {
-    for (const [name, { coverage }] of this.#writers) {
-      if (topic !== undefined && topic !== name) continue;
-      coverage.noteGap(report);
-      void this.#attempt('A gap is not recorded yet', () => coverage.saveGaps());
-    }
+  /** The positions show the gap a little later. This report says why it is there. */
+  #reportLoss(topic: string | undefined, detail: string): void {
+    this.#settings.log.warn(`loss in ${topic}`, detail);
+    this.#writers.get(topic ?? '')?.coverage.noteReport(detail);
   }
 
   async #checkUntil(stop: AbortSignal): Promise<void> {
@@ -145,25 +176,25 @@ export class Archiver {
   }
 
   async #check(): Promise<void> {
-    const view = await askForView(this.#settings.ask, this.#settings);
-    // Alerts do not last, so all gaps are noted before anything that an outage of the store would stop.
-    for (const [topic, { coverage }] of this.#writers)
-      for (const gap of gapsOf(view, topic, coverage.confirmedWallMs)) coverage.noteGap(gap);
-    for (const [topic, { coverage, segments }] of this.#writers) {
+    // The proof uses the tier's clock, because a checkpoint in the future would never be taken back.
+    const { topics, wallMs: askedWallMs } = await this.#settings.ask();
+    // Alerts do not last, so their gaps are noted before anything that an outage of the store would stop.
+    for (const { topic, losses } of topics)
+      for (const loss of losses) this.#writers.get(topic)?.coverage.noteLoss(loss, askedWallMs);
+    for (const [topic, { coverage, segments }] of this.#writers)
       await this.#attempt(`The coverage of topic ${topic} was not updated`, async () => {
-        await coverage.checkMembers(membersOf(view, topic));
-        const untilWallMs = acknowledgedUntil(view, await this.#routeOf(topic));
-        if (untilWallMs !== null && !segments.isStalled) coverage.confirm(untilWallMs);
+        await coverage.mergeOthers();
+        const ofTopic = topics.find((one) => one.topic === topic);
+        const observation = ofTopic && observationOf(ofTopic, await this.#routeOf(topic), askedWallMs);
+        if (observation && !segments.isStalled) await coverage.prove(observation);
         await coverage.save();
       });
-    }
   }
 
   /** One compaction runs at a time, which bounds the memory. The topics take turns. */
   async #compactUntil(stop: AbortSignal): Promise<void> {
     while (!stop.aborted) {
-      if (performance.now() - this.#maintainedMs >= ARCHIVE_LIMITS.maintenanceMs)
-        await this.#attempt('Old files were not removed', () => this.#maintain());
+      if (performance.now() - this.#maintainedMs >= ARCHIVE_LIMITS.maintenanceMs) await this.#maintain();
       let hasCompacted = false;
       for (const [topic, { compactor }] of this.#writers) {
         if (!compactor.isDue) continue;
@@ -179,11 +210,16 @@ export class Archiver {
   async #maintain(): Promise<void> {
     const { store, keepMs } = this.#settings;
     this.#maintainedMs = performance.now();
-    const unfinished = await store.list(TEMPORARY_FOLDER);
-    const orphans = unfinished.filter((file) => Date.now() - file.modifiedWallMs > ARCHIVE_LIMITS.orphanMs);
-    await store.remove(orphans.map(({ path }) => path));
-    for (const writer of this.#writers.values()) await writer.maintain(keepMs);
-    for (const { coverage } of this.#writers.values()) await coverage.mergeOthers();
+    await this.#attempt('Unfinished writes were not removed', async () => {
+      const unfinished = await store.list(TEMPORARY_FOLDER);
+      const orphans = unfinished.filter((file) => Date.now() - file.modifiedWallMs > ARCHIVE_LIMITS.orphanMs);
+      await store.remove(orphans.map(({ path }) => path));
+    });
+    for (const [topic, writer] of this.#writers)
+      await this.#attempt(`Old files of topic ${topic} were not removed`, async () => {
+        await writer.maintain(keepMs);
+        await writer.coverage.removeOrphans();
+      });
   }
 
   async #routeOf(topic: string): Promise<RouteAnswer> {

@@ -1,113 +1,167 @@
-/** Keeps one archiver's coverage file of one topic. */
+/** Keeps one archiver's coverage file of one topic, and extends its proof. */
 import pLimit from 'p-limit';
-import { type ArchiveCoverage, mergeCoverage, newCoverage, readCoverage } from '../format/coverage.ts';
-import { coverageFolder, coveragePath, isCoveragePath } from '../format/paths.ts';
+import { readPositions } from '../file-positions.ts';
+import {
+  type ArchiveCoverage,
+  type ArchiveGap,
+  mergeCoverage,
+  newCoverage,
+  type QueueEnds,
+  readCoverage,
+} from '../format/coverage.ts';
+import {
+  chainOf,
+  coverageFolder,
+  coveragePath,
+  type DataFile,
+  dataFileOf,
+  isCoveragePath,
+} from '../format/paths.ts';
+import { holesIn, type SpanMap, spansFrom } from '../format/spans.ts';
 import { ARCHIVE_LIMITS } from '../limits.ts';
+import { firstFiles, verifyFiles } from '../local-files.ts';
 import type { StoredFile } from '../stores/store.ts';
+import { withWorkspace } from '../workspace.ts';
+import { ChainJudge, type SampledEnds, type Verdict } from './chain-judge.ts';
 import type { TopicContext } from './topic-context.ts';
 
-export type GapReport = {
-  readonly cause: 'removed' | 'skipped' | 'unreadable' | 'otherConsumer' | 'emptied';
-  readonly detail: string;
-  /** When the messages were lost, if that is known. */
-  readonly wallMs?: number;
-};
+const USUAL_CAUSES =
+  'Retention, a deletion, a skip, a moved offset, or another consumer in the group can cause that.';
 
 export class CoverageKeeper {
   readonly #context: TopicContext;
   readonly #path: string;
   readonly #inTurn = pLimit(1);
-  #coverage = newCoverage(Date.now());
-  #hasUnsavedGap = false;
-  /** The confirmations of the last `lossReportMs`. A loss that is reported late may lie before them. */
-  #recent: { readonly atMs: number; readonly wallMs: number }[] = [];
-  /** The last confirmation before those. A new gap begins here. */
-  #settledWallMs = 0;
+  readonly #judge = new ChainJudge();
+  #coverage: ArchiveCoverage;
+  /** What the consumer has last reported about messages that it could not deliver. It explains the next gap. */
+  #report: string | null = null;
 
   constructor(context: TopicContext, archiver: string) {
     this.#context = context;
     this.#path = coveragePath(context.folder, archiver);
+    this.#coverage = newCoverage(context.consumerGroup, Date.now());
   }
 
-  get confirmedWallMs(): number {
-    return Math.max(this.#coverage.confirmedWallMs, this.#coverage.startedWallMs);
+  /** Takes note of positions that are filled for good, by durable files or because they hold no message. */
+  noteFilled(filled: SpanMap, files: readonly DataFile[] = []): void {
+    this.#merge({ filled, files: chainOf(files) });
   }
 
-  /**
-   * Merges all coverage files into this archiver's, and removes those of archivers that have ended. The first call
-   * makes this archiver known to the others, so it has to come before the consumer starts.
-   */
-  async mergeOthers(): Promise<void> {
-    const { store } = this.#context;
-    const files = await this.#list();
-    const { coverage, unreadable } = await readCoverage(store, files);
-    if (coverage !== null) this.#merge(coverage);
-    if (this.#recent.length === 0) this.#settledWallMs = this.#coverage.confirmedWallMs;
-    await this.save();
-    const orphans = files.filter(
-      (file) =>
-        file.path !== this.#path &&
-        !unreadable.includes(file) &&
-        Date.now() - file.modifiedWallMs > ARCHIVE_LIMITS.orphanMs,
-    );
-    await store.remove(orphans.map(({ path }) => path));
-  }
-
-  /** Notes a gap if the archive was emptied, or if one of the group's members writes to no archive or to another one. */
-  async checkMembers(members: readonly string[]): Promise<void> {
-    const paths = (await this.#list()).map(({ path }) => path);
-    const other = members.find((member) => !paths.includes(coveragePath(this.#context.folder, member)));
-    if (paths.length === 0)
-      this.noteGap({ cause: 'emptied', detail: 'The folder or bucket was emptied or replaced.' });
-    else if (other !== undefined) {
-      const detail = `The member ${other} of the archive's consumer group takes messages, but does not write them to this archive.`;
-      this.noteGap({ cause: 'otherConsumer', detail });
-    }
-  }
-
-  confirm(wallMs: number): void {
-    const nowMs = performance.now();
-    this.#merge({ confirmedWallMs: wallMs });
-    this.#recent.push({ atMs: nowMs, wallMs: this.#coverage.confirmedWallMs });
-    const settled = this.#recent.filter(({ atMs }) => nowMs - atMs >= ARCHIVE_LIMITS.lossReportMs);
-    this.#recent = this.#recent.slice(settled.length);
-    this.#settledWallMs = settled.at(-1)?.wallMs ?? this.#settledWallMs;
-  }
-
-  noteGap({ cause, detail, wallMs = Date.now() }: GapReport): void {
-    const fromWallMs = Math.max(this.#coverage.startedWallMs, cause === 'emptied' ? 0 : this.#settledWallMs);
-    // The history keeps a skip long after its gap was noted, and may have one from before the archive began.
-    if (wallMs < fromWallMs) return;
-    this.#merge({ gaps: [{ fromWallMs, untilWallMs: wallMs, cause, detail }] });
-    this.#hasUnsavedGap = true;
-    this.#context.log.warn(cause, `The archive of topic ${this.#context.topic} has a gap. ${detail}`);
+  noteReport(detail: string): void {
+    this.#report = detail;
   }
 
   noteExpiry(expiredWallMs: number): void {
     this.#merge({ expiredWallMs });
   }
 
+  /** The tier has seen that unread messages were deleted. Positions miss that if the new queue has outgrown the old one. */
+  noteLoss(detail: string, wallMs: number): void {
+    const { proof } = this.#coverage;
+    if (proof !== null) this.#noteGap(proof.checkpoint, wallMs, { cause: 'removed', detail });
+  }
+
+  /** Extends the complete period as far as the observation allows, and notes the gaps on the way. */
+  async prove(observation: SampledEnds): Promise<void> {
+    const { proof, filled } = this.#coverage;
+    const verdict = this.#judge.observe(proof?.checkpoint ?? null, filled, observation);
+    if (verdict !== null) return this.#accept(verdict);
+    let hasReadFiles = false;
+    for (;;) {
+      const overdue = this.#advance(observation);
+      if (overdue === null) return;
+      // A killed archiver has not noted its last files in its coverage.
+      if (hasReadFiles) this.#accept(overdue);
+      else await this.#readUnknownFiles();
+      hasReadFiles = true;
+    }
+  }
+
+  /** Merges all coverage files into this archiver's coverage, and returns the other files that it has merged. */
+  async mergeOthers(): Promise<StoredFile[]> {
+    const { store, folder } = this.#context;
+    const files = (await store.list(coverageFolder(folder))).filter(
+      ({ path }) => isCoveragePath(path) && path !== this.#path,
+    );
+    const { coverage, unreadable } = await readCoverage(store, files);
+    if (coverage !== null) this.#coverage = mergeCoverage(this.#coverage, coverage);
+    return files.filter((file) => !unreadable.includes(file));
+  }
+
+  /** Removes the coverage files of archivers that have ended. */
+  async removeOrphans(): Promise<void> {
+    const merged = await this.mergeOthers();
+    await this.save();
+    const orphans = merged.filter(
+      ({ modifiedWallMs }) => Date.now() - modifiedWallMs > ARCHIVE_LIMITS.orphanMs,
+    );
+    await this.#context.store.remove(orphans.map(({ path }) => path));
+  }
+
   save(): Promise<void> {
-    return this.#inTurn(() => this.#write());
+    const content = (): Buffer => Buffer.from(`${JSON.stringify(this.#coverage)}\n`);
+    return this.#inTurn(() => this.#context.store.replace(this.#path, content()));
   }
 
-  /** Resolves when all gaps are durable. */
-  async saveGaps(): Promise<void> {
-    if (this.#hasUnsavedGap) await this.#inTurn(() => (this.#hasUnsavedGap ? this.#write() : undefined));
+  /** Moves the checkpoint as far as the positions are filled. Returns the break that follows it, if that is overdue. */
+  #advance(observation: SampledEnds): Verdict | null {
+    const { proof, filled } = this.#coverage;
+    if (proof === null) return null;
+    const proven = this.#judge.proven(proof.checkpoint, filled);
+    if (proven !== null) this.#accept({ checkpoint: proven, break: null });
+    return this.#judge.overdue(proven ?? proof.checkpoint, filled, observation);
   }
 
-  async #write(): Promise<void> {
-    const written = this.#coverage;
-    await this.#context.store.write(this.#path, Buffer.from(`${JSON.stringify(written, null, 2)}\n`));
-    if (this.#coverage === written) this.#hasUnsavedGap = false;
+  #accept({ checkpoint, break: reason }: Verdict): void {
+    const { proof } = this.#coverage;
+    if (proof !== null && reason !== null) {
+      const detail = `${reason} ${this.#report ?? USUAL_CAUSES}`;
+      this.#noteGap(proof.checkpoint, checkpoint.askedWallMs, { cause: 'break', detail });
+      this.#report = null;
+    }
+    const lagMs = Date.now() - (proof?.checkpoint ?? checkpoint).wallMs;
+    this.#merge({
+      confirmedWallMs: checkpoint.wallMs,
+      proof: { fromWallMs: proof?.fromWallMs ?? checkpoint.askedWallMs, lagMs, checkpoint },
+    });
+    const filled = spansFrom(this.#coverage.filled, (name) => checkpoint.ends[name] ?? 0);
+    this.#coverage = { ...this.#coverage, filled };
+  }
+
+  #noteGap(since: QueueEnds, untilWallMs: number, about: Pick<ArchiveGap, 'cause' | 'detail'>): void {
+    const { log, topic } = this.#context;
+    const earliestWallMs = this.#coverage.proof?.fromWallMs ?? 0;
+    const fromWallMs = Math.max(earliestWallMs, since.wallMs - ARCHIVE_LIMITS.lossReportMs);
+    this.#merge({ gaps: [{ fromWallMs, untilWallMs, ...about }] });
+    log.warn(`gap of ${topic}`, `The archive of topic ${topic} has a gap. ${about.detail}`);
+  }
+
+  /** A compaction can hide a file from one listing, so the files are listed until no new one turns up. */
+  async #readUnknownFiles(): Promise<void> {
+    const { store, folder } = this.#context;
+    const tried = new Set<string>();
+    const isUnknown = ({ path, link }: DataFile): boolean =>
+      link !== null &&
+      !tried.has(path) &&
+      link.span[0] >= this.#coverage.expiredWallMs &&
+      holesIn(link.span, this.#coverage.files[link.writer]).length > 0;
+    for (let listing = 1; listing <= ARCHIVE_LIMITS.listings; listing += 1) {
+      const unknown = (await store.list(folder)).flatMap((file) => dataFileOf(file) ?? []).filter(isUnknown);
+      if (unknown.length === 0 && listing > 1) return;
+      for (const { path } of unknown) tried.add(path);
+      while (unknown.length > 0) {
+        const files = unknown.splice(0, firstFiles(unknown, ARCHIVE_LIMITS.compaction).length);
+        await withWorkspace({ threads: 1 }, async (workspace) => {
+          const { intact } = await verifyFiles(store, files, workspace.folder);
+          this.noteFilled(await readPositions(workspace, intact), intact);
+        });
+      }
+    }
   }
 
   #merge(news: Partial<ArchiveCoverage>): void {
-    this.#coverage = mergeCoverage(this.#coverage, { ...this.#coverage, gaps: [], ...news });
-  }
-
-  async #list(): Promise<StoredFile[]> {
-    const files = await this.#context.store.list(coverageFolder(this.#context.folder));
-    return files.filter(({ path }) => isCoveragePath(path));
+    const nothingNew = { ...this.#coverage, gaps: [], filled: {}, files: {} };
+    this.#coverage = mergeCoverage(this.#coverage, { ...nothingNew, ...news });
   }
 }

@@ -1,7 +1,9 @@
 /** Joins the parts that write one topic, and expires its old days. */
 import { counted } from '../../core/primitives/figure-text.ts';
-import { ArchiveError } from '../archive-error.ts';
-import { dataFileOf, dayOf } from '../format/paths.ts';
+import type { MessagePosition } from '../../sdk/consuming/positions.ts';
+import { queueName } from '../file-positions.ts';
+import { type DataFile, dataFileOf, dayOf, dayOfPath } from '../format/paths.ts';
+import { type Span, spanMapOf } from '../format/spans.ts';
 import { ARCHIVE_LIMITS } from '../limits.ts';
 import { Compactor } from './compactor.ts';
 import { CoverageKeeper } from './coverage-keeper.ts';
@@ -13,38 +15,49 @@ export class TopicWriter {
   readonly compactor: Compactor;
   readonly coverage: CoverageKeeper;
   readonly #context: TopicContext;
+  readonly #passed: [queue: string, span: Span][] = [];
 
   constructor(context: TopicContext, archiver: string, isOrdered: boolean) {
     this.#context = context;
     this.compactor = new Compactor(context);
     this.coverage = new CoverageKeeper(context, archiver);
-    this.segments = new SegmentWriter(context, isOrdered, {
-      beforeWrite: async () => {
-        if (this.compactor.isOverloaded)
-          throw new ArchiveError('Too many segments wait for their compaction.');
-        // Once the messages after a gap are acknowledged, the brokers no longer show that gap.
-        await this.coverage.saveGaps();
-      },
-      onWritten: (segment) => this.compactor.add(segment),
+    this.segments = new SegmentWriter(context, isOrdered, (segment, positions) => {
+      this.coverage.noteFilled(positions, [segment]);
+      this.compactor.add(segment);
+    });
+  }
+
+  /** Takes note of positions that hold no message for the archive. One fetch can report thousands, so they are joined first. */
+  notePassed(first: MessagePosition, count: number): void {
+    if (this.#passed.push([queueName(first), [first.offset, first.offset + count]]) > 1) return;
+    queueMicrotask(() => {
+      const positions = spanMapOf(this.#passed.splice(0));
+      this.coverage.noteFilled(positions);
+      this.segments.notePassed(positions);
     });
   }
 
   /** Removes the days that ended more than `keepMs` ago, and adopts the segments of archivers that have ended. */
   async maintain(keepMs: number | null): Promise<void> {
-    const { store, folder, topic, log } = this.#context;
+    const { store, folder } = this.#context;
     const files = (await store.list(folder)).flatMap((file) => dataFileOf(file) ?? []);
     const firstDay = dayOf(keepMs === null ? 0 : Math.max(0, Date.now() - keepMs));
-    const expired = files.filter(({ day }) => day < firstDay);
-    if (expired.length > 0) {
-      this.coverage.noteExpiry(Date.parse(firstDay));
-      // The coverage should shrink first. But on a full disk, only the removal makes room for that write.
-      await this.coverage.save().catch(() => undefined);
-      await store.remove(expired.map(({ path }) => path));
-      log.info(`removed ${counted(expired.length, 'file')} of topic ${topic} from before ${firstDay}`);
-    }
     for (const file of files) {
       const isOrphan = file.kind === 'segment' && Date.now() - file.modifiedWallMs > ARCHIVE_LIMITS.orphanMs;
       if (isOrphan && file.day >= firstDay) this.compactor.add(file);
     }
+    const expired = files.filter(({ day }) => day < firstDay);
+    if (expired.length > 0) await this.#expire(expired, firstDay);
+  }
+
+  async #expire(files: readonly DataFile[], firstDay: string): Promise<void> {
+    const { store, folder, topic, log } = this.#context;
+    this.coverage.noteExpiry(Date.parse(firstDay));
+    // The coverage should shrink first. But on a full disk, only the removal makes room for that write.
+    await this.coverage.save().catch(() => undefined);
+    await store.remove(files.map(({ path }) => path));
+    // A bucket may also have versions of those days from release 0.5.0, or from deletions by other programs.
+    await store.removeOldVersions(folder, (path) => (dayOfPath(path) ?? firstDay) < firstDay);
+    log.info(`removed ${counted(files.length, 'file')} of topic ${topic} from before ${firstDay}`);
   }
 }

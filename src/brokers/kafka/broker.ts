@@ -17,7 +17,7 @@ import { type BorrowedClient, ClientPool } from './client-pool.ts';
 import { closeTopic, keepClosed, planClosing, reopenTopic } from './closing/closing.ts';
 import { warningsOfLetters } from './dead-letters/leaving.ts';
 import { getLetter, listLetters } from './dead-letters/read.ts';
-import { resendMessage } from './dead-letters/resend.ts';
+import { replayMessages, resendMessage } from './dead-letters/resend.ts';
 import { settleLetters } from './dead-letters/settle.ts';
 import { groupsWithUnreadCopies, unreadResends } from './dead-letters/unread-copies.ts';
 import { consumerDetails, topicDetails } from './details.ts';
@@ -193,6 +193,8 @@ export function openKafka(
     send: ([place], batch) => at(place, (here) => send(here, batch)),
     tail: (place, order) => at(place, (here) => tail(here, order)),
     resend: (place, order) => at(place, (here) => resendMessage(here, order)),
+    replay: ({ places: [place], consumerGroup }, { messages }) =>
+      at(must(place, 'a subscription has a place'), (here) => replayMessages(here, consumerGroup, messages)),
     reposition: (places, order) => reposition(at, places, order),
     deadLetters: (of, query) => listLetters(at, of, query),
     deadLetter: (of, id) => getLetter(at, of, id),

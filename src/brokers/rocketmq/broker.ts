@@ -14,6 +14,7 @@ import { consumerDetails } from './details/consumers.ts';
 import { topicDetails } from './details/producers.ts';
 import { atSet } from './messages/at-set.ts';
 import { RocketmqLetters } from './messages/dead-letters.ts';
+import { replay } from './messages/replay.ts';
 import { resendAtSet } from './messages/resend.ts';
 import { rocketmqSearch } from './messages/search.ts';
 import { send, tail } from './messages/send-and-tail.ts';
@@ -73,6 +74,7 @@ export const openRocketmq = (host: BrokerHost, pace: SearchPace, keeper: SetKeep
   send: (places, batch) => send(host, places, batch),
   tail: (place, order) => atSet(host, place, (at) => tail(at, order)),
   resend: (place, order) => atSet(host, place, (at) => resendAtSet(at, order)),
+  replay: (of, order) => replay(host, of, order),
   async reposition(places, order) {
     const found = await topicsAtSets(host, places, order.consumerGroup);
     return found.ok ? reposition((cluster) => connectorOf(host.brokers, cluster), found.value, order) : found;

@@ -13,6 +13,7 @@ import { keepClosed, provision, release, remainder, setWritable } from './change
 import type { StreamSubscription } from './dead-letters.ts';
 import { consumerDetails, TOPIC_DETAILS } from './details.ts';
 import { integerReply } from './master-session.ts';
+import { replay } from './messages/replay.ts';
 import { StreamSearch } from './messages/search.ts';
 import { send } from './messages/send.ts';
 import type { TailFinder } from './messages/tails.ts';
@@ -95,6 +96,7 @@ export function openStreams(host: BrokerHost, pace: SearchPace, findInTail: Tail
     send: ([place], batch) => send(host, place, batch),
     tail: (place, order) => search.tail(place, order),
     resend: (place, order) => search.resend(place, order),
+    replay: (of, order) => replay(host, search, of, order),
     cancel: (place, order) => search.cancel(place, order),
     reposition: (places, order) =>
       withRequests(host, places, order.consumerGroup, (requests, topics) =>

@@ -2,6 +2,7 @@
 import { LAST_WALL_MS } from '../../archive/format/rows.ts';
 import type { ArchiveExtent, ArchiveScope, TimeRange, TopicExtent } from '../../archive/reading/extent.ts';
 import { nameSchema } from '../../contract/scalars.ts';
+import { counted } from '../../core/primitives/figure-text.ts';
 import { usage } from '../connection.ts';
 import { type Moment, wallMsOfMoment } from '../moment-values.ts';
 import { lineList, type Paint } from '../terminal.ts';
@@ -28,20 +29,63 @@ export function scopeOf(
 export const periodText = ({ fromWallMs, untilWallMs }: TimeRange): string =>
   `from ${timeText(fromWallMs)} to ${timeText(untilWallMs)}`;
 
-function topicLines(paint: Paint, { topic, complete, gaps }: TopicExtent): string[] {
+function topicLines(
+  paint: Paint,
+  { topic, complete, unproven, gaps, erasuresWallMs }: TopicExtent,
+): string[] {
   const exception = gaps.length > 0 ? ', except in the gaps below' : '';
   const period =
     complete === null
-      ? `The archive of ${topic} may lack messages: the tier has not confirmed a complete period yet.`
+      ? `The archive of ${topic} may lack messages: no period is proven to be complete yet.`
       : `The archive of ${topic} is complete ${periodText(complete)}${exception}.`;
-  return [period, ...gaps.map((gap) => `  ${paint.warning('GAP')} ${periodText(gap)}: ${gap.detail}`)];
+  const lastErasure = erasuresWallMs.at(-1);
+  return [
+    period,
+    ...(unproven === null
+      ? []
+      : [
+          `  ${paint.warning('NOT PROVEN')} ${periodText(unproven)}: Release 0.5.0 has archived this period, and may have missed gaps.`,
+        ]),
+    ...gaps.map((gap) => `  ${paint.warning('GAP')} ${periodText(gap)}: ${gap.detail}`),
+    ...(lastErasure === undefined
+      ? []
+      : [
+          `  Messages were erased on purpose ${counted(erasuresWallMs.length, 'time')}, last at ${timeText(lastErasure)}.`,
+        ]),
+  ];
 }
 
 export const extentText = (paint: Paint, { topics }: ArchiveExtent): string =>
   lineList(topics.flatMap((topic) => topicLines(paint, topic)));
 
-export const problemsText = (headline: string, archive: string, { problems }: ArchiveExtent): string =>
+export const problemsText = (
+  headline: string,
+  archive: string,
+  { problems }: Pick<ArchiveExtent, 'problems'>,
+): string =>
   lineList([
     `pollux: ${headline}`,
     ...problems.map(({ path, message }) => `  ${archive}/${path}: ${message}`),
   ]);
+
+/** Whether the archive is proven to have every message of the range. */
+function isProven({ complete, gaps }: TopicExtent, { fromWallMs, untilWallMs }: TimeRange): boolean {
+  const isWithin =
+    complete !== null && complete.fromWallMs <= fromWallMs && untilWallMs <= complete.untilWallMs;
+  return isWithin && !gaps.some((gap) => gap.fromWallMs <= untilWallMs && fromWallMs <= gap.untilWallMs);
+}
+
+/** Says that a search has found nothing, and first whether the archive can know. */
+export function absenceText({ topics }: ArchiveExtent, range: TimeRange | null): string {
+  if (range !== null && topics.every((topic) => isProven(topic, range)))
+    return 'The archive has no such message in that time range.';
+  const overlaps = ({ complete }: TopicExtent): boolean =>
+    complete !== null &&
+    (range === null ||
+      (complete.fromWallMs <= range.untilWallMs && range.fromWallMs <= complete.untilWallMs));
+  if (!topics.some(overlaps))
+    return `The archive cannot know, because it is not proven to be complete for ${range === null ? 'any period' : 'that time range'}. It has no such message.`;
+  return range === null
+    ? 'The archive has no such message. It can know that only for the period below.'
+    : 'The archive cannot know for all of that time range. It has no such message.';
+}

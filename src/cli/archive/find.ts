@@ -11,7 +11,7 @@ import type { Invocation } from '../register.ts';
 import { BODIES_HINT, LIMIT_NOTE, TOLD_IN_FULL } from '../search-words.ts';
 import { facts, type Paint, progressBar, section, table } from '../terminal.ts';
 import { timeText } from '../words.ts';
-import { extentText, problemsText, type RangeOptions, scopeOf } from './extent.ts';
+import { absenceText, extentText, problemsText, type RangeOptions, scopeOf } from './extent.ts';
 import { archiveOutcome } from './outcomes.ts';
 
 type FindOptions = RangeOptions & {
@@ -86,8 +86,8 @@ export function findInArchive(
       return { exit: EXIT.refused, json, shown, text: problemsText(headline, store.name, found) };
     }
     if (!isAbsent) return done(json, shown);
-    const range = (options.from ?? options.until) === undefined ? '' : ' in that time range';
-    const error = { code: 'unknownRecord', message: `The archive has no such message${range}.` };
+    const range = (options.from ?? options.until) === undefined ? null : search;
+    const error = { code: 'unknownRecord', message: absenceText(found, range) };
     return { exit: EXIT.refused, json: { error, ...json }, text: `pollux: ${error.message}\n${shown}` };
   });
 }

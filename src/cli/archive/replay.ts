@@ -3,12 +3,9 @@
 import { READER_THREADS } from '../../archive/reading/scan.ts';
 import { countReplay } from '../../archive/replay/outgoing.ts';
 import { type ReplaySelection, selectForReplay } from '../../archive/replay/selection.ts';
-import { ReplaySender } from '../../archive/replay/sender.ts';
-import { replayProducer, writableRoute } from '../../archive/replay/target.ts';
-import type { SdkAccess } from '../../archive/sdk-access.ts';
+import type { Sender } from '../../archive/replay/sender.ts';
 import { openStore } from '../../archive/stores/open-store.ts';
 import { withWorkspace } from '../../archive/workspace.ts';
-import type { RouteAnswer } from '../../contract/routes.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { usage } from '../connection.ts';
 import { done, EXIT, type Outcome } from '../outcome.ts';
@@ -16,12 +13,14 @@ import type { Invocation } from '../register.ts';
 import { lineList, progressBar } from '../terminal.ts';
 import { problemsText, type RangeOptions, scopeOf } from './extent.ts';
 import { archiveFailure, archiveOutcome } from './outcomes.ts';
-import { type ReplayPlan, receiversOf, replayPlanText } from './replay-plan.ts';
+import { type ReplayPlan, replayPlanText, targetText } from './replay-plan.ts';
+import { type ReplayTarget, targetOf } from './replay-target.ts';
 import { type ArchiveOptions, sdkAccessOf } from './sdk-access.ts';
 
 type ReplayOptions = ArchiveOptions &
   RangeOptions & {
-    readonly to: string;
+    readonly to?: string;
+    readonly toGroup?: string;
     readonly key?: string[];
     readonly rate: number;
     readonly plan?: true;
@@ -30,15 +29,14 @@ type ReplayOptions = ArchiveOptions &
 type PlannedReplay = {
   readonly plan: ReplayPlan;
   readonly selection: ReplaySelection;
-  readonly access: SdkAccess;
-  readonly route: RouteAnswer;
+  readonly target: ReplayTarget;
   readonly stop: AbortSignal;
 };
 
-function outcomeOf(plan: ReplayPlan, { acknowledged, unknown, failure }: ReplaySender): Outcome {
+function outcomeOf(plan: ReplayPlan, { acknowledged, unknown, failure }: Sender): Outcome {
   const json = { ...plan, acknowledged, unknown, failure };
   if (acknowledged === plan.messages) {
-    const text = `replayed ${counted(acknowledged, 'message')} to topic ${plan.to}`;
+    const text = `replayed ${counted(acknowledged, 'message')} to ${targetText(plan)}`;
     if (plan.leftOut === 0) return done(json, text);
     return { exit: EXIT.refused, json, text: `pollux: ${text}, but left out ${plan.leftOut}` };
   }
@@ -56,18 +54,17 @@ function outcomeOf(plan: ReplayPlan, { acknowledged, unknown, failure }: ReplayS
 
 async function send(
   { printLine, paint, confirm, progress }: Invocation,
-  { plan, selection, access, route, stop }: PlannedReplay,
+  { plan, selection, target, stop }: PlannedReplay,
 ): Promise<Outcome> {
   printLine?.(replayPlanText(paint, plan));
-  const question = `Send ${counted(plan.messages, 'message')} to topic ${plan.to}?`;
+  const question = `Send ${counted(plan.messages, 'message')} to ${targetText(plan)}?`;
   if (confirm !== null && !(await confirm(question, stop)))
     return archiveFailure({ code: 'interrupted', message: 'nothing was sent' });
-  const producer = replayProducer(access);
-  const sender = new ReplaySender({ producer, route, perSecond: plan.perSecond, stop });
+  const { sender, close } = target.open(stop);
   await progress.during(
     () =>
       `sending ${progressBar(sender.acknowledged / plan.messages)}, ${sender.acknowledged} of ${plan.messages}`,
-    sender.run(selection.messages()).finally(() => producer.close()),
+    sender.run(selection.messages()).finally(close),
   );
   return outcomeOf(plan, sender);
 }
@@ -78,18 +75,18 @@ export async function replayArchive(
   options: ReplayOptions,
 ): Promise<Outcome> {
   const { progress, paint } = invocation;
-  const { to, key: keys } = options;
+  const { to = topic, toGroup = null, key: keys, rate } = options;
+  if (options.to === undefined && toGroup === null)
+    throw usage('say who gets the messages: one consumer group with --to-group, or a whole topic with --to');
   if (options.from === undefined && keys === undefined)
     throw usage(
       "say what to replay with --from or --key; '--from earliest' replays the topic's whole archive",
     );
   const scope = { ...scopeOf(invocation.cluster, topic, options), topic, keys };
-  const access = sdkAccessOf(invocation, options);
-  const receivers = await receiversOf(invocation, to);
-  const checked = await writableRoute(access, to);
+  const checked = await targetOf(invocation, sdkAccessOf(invocation, options), { to, toGroup, rate });
   if (!checked.ok) return archiveFailure(checked.refusal);
-  const route = checked.value;
-  const perSecond = Math.min(options.rate, route.limitPerSecond ?? options.rate);
+  const target = checked.value;
+  const { perSecond, consumerGroups, hasAllGroups, convert } = target;
   return archiveOutcome(invocation, (stop) =>
     withWorkspace({ threads: READER_THREADS, signal: stop }, async (workspace) => {
       const store = await openStore(options.archive, 'reading');
@@ -101,8 +98,21 @@ export async function replayArchive(
         }),
       );
       const { topics, problems } = selection;
-      const count = await progress.during('checking the messages', countReplay(selection.messages(), route));
-      const plan = { topic, to, perSecond, ...count, ...receivers, topics, problems };
+      const count = await progress.during(
+        'checking the messages',
+        countReplay(selection.messages(), convert),
+      );
+      const plan = {
+        topic,
+        to,
+        toGroup,
+        perSecond,
+        ...count,
+        consumerGroups,
+        hasAllGroups,
+        topics,
+        problems,
+      };
       const shown = replayPlanText(paint, plan);
       if (problems.length > 0) {
         const headline =
@@ -112,7 +122,7 @@ export async function replayArchive(
       if (plan.messages === 0)
         return { exit: EXIT.refused, json: plan, shown, text: 'pollux: there is no message to replay' };
       if (options.plan) return done(plan, `${shown}\nThis is only the plan; nothing was sent.`);
-      return send(invocation, { plan, selection, access, route, stop });
+      return send(invocation, { plan, selection, target, stop });
     }),
   );
 }

@@ -8,7 +8,7 @@ import { topicsToArchive } from '../../archive/writing/preflight.ts';
 import type { AskTier } from '../../archive/writing/tier-view.ts';
 import type { ArchiverLog } from '../../archive/writing/topic-context.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
-import { AdminClient } from '../../sdk/admin-client.ts';
+import { AdminClient, type AdminRequest } from '../../sdk/admin-client.ts';
 import { usage } from '../connection.ts';
 import { done, failureText, type Outcome } from '../outcome.ts';
 import type { Invocation } from '../register.ts';
@@ -33,9 +33,9 @@ function logOf({ progress, paint }: Invocation): ArchiverLog {
 }
 
 const askThrough =
-  (client: AdminClient): AskTier =>
-  async (name, request) => {
-    const answer = await client.call(name, request);
+  (client: AdminClient, request: AdminRequest<'consumerGroupPositions'>): AskTier =>
+  async () => {
+    const answer = await client.call('consumerGroupPositions', request);
     if (!answer.ok)
       throw new ArchiveError(`A request to the tier has failed: ${failureText(answer.failure)}`);
     return answer.value;
@@ -50,14 +50,13 @@ export async function runArchiver(invocation: Invocation, options: RunOptions): 
     );
   const access = sdkAccessOf(invocation, options);
   const group = { cluster: invocation.cluster, consumerGroup };
-  const topics = await topicsToArchive(
-    (name, request) => invocation.ask('checking the consumer group', name, request),
-    group,
-  );
+  const request = { parameters: { consumerGroup }, query: { cluster: group.cluster } };
+  const view = await invocation.ask('checking the consumer group', 'consumerGroupPositions', request);
+  const topics = topicsToArchive(view, group);
   if (!topics.ok) return archiveFailure(topics.refusal);
   // Unlike the command's own client, this one follows a renewal of the CA file.
   const { nodes, token, timeoutMs } = invocation.connection;
-  const ask = askThrough(new AdminClient({ nodes, token, timeoutMs, nodeTls: access.nodeTls }));
+  const ask = askThrough(new AdminClient({ nodes, token, timeoutMs, nodeTls: access.nodeTls }), request);
   return archiveOutcome(invocation, async (stop) => {
     const store = await openStore(options.archive, 'writing');
     const archiver = new Archiver({

@@ -1,5 +1,5 @@
 /** `pollux archive`: the options of its commands. Their bodies are in `../archive`, and load the SDK. */
-import { Command } from 'commander';
+import { Command, InvalidArgumentError } from 'commander';
 import { readMoment } from '../moment-values.ts';
 import { collect, readCount, readDuration } from '../option-values.ts';
 import { type Subcommand, subcommands } from '../register.ts';
@@ -8,8 +8,13 @@ import { BROKERS_FILE_HELP } from '../serve-command.ts';
 const DEFAULT_PER_SECOND = 1_000;
 
 const archiveCommand = (name: string) =>
-  new Command(name)
-    .requiredOption('--archive <location>', 'the folder of the archive, or a URL such as s3://bucket/prefix')
+  new Command(name).requiredOption(
+    '--archive <location>',
+    'the folder of the archive, or a URL such as s3://bucket/prefix',
+  );
+
+const withBrokers = (name: string) =>
+  archiveCommand(name)
     .option(
       '--idc <name>',
       'the IDC in which this command runs (default: POLLUX_IDC, or else the IDC of its address)',
@@ -18,7 +23,7 @@ const archiveCommand = (name: string) =>
 
 const run: Subcommand = (register) =>
   register(
-    archiveCommand('run')
+    withBrokers('run')
       .description('write the topics of a consumer group to an archive of Parquet files, until Ctrl-C')
       .requiredOption('--consumer-group <name>', 'a consumer group that only archivers of this archive use')
       .option(
@@ -31,12 +36,15 @@ const run: Subcommand = (register) =>
 
 const replay: Subcommand = (register) =>
   register(
-    archiveCommand('replay')
-      .description('send the archived messages of a period, or of some keys, to a topic; try --plan first')
+    withBrokers('replay')
+      .description(
+        'send the archived messages of a period, or of some keys, to one consumer group or to a topic; try --plan first',
+      )
       .argument('<topic>', 'the topic whose archived messages are sent')
-      .requiredOption(
+      .option('--to-group <name>', 'the only consumer group that gets the messages')
+      .option(
         '--to <topic>',
-        'the topic that gets the messages; all its consumer groups will read them',
+        'the topic that gets the messages; without --to-group, all its consumer groups will read them (default: the same topic)',
       )
       .option(
         '--from <time>',
@@ -54,4 +62,34 @@ const replay: Subcommand = (register) =>
       (await import('../archive/replay.ts')).replayArchive(invocation, topic, options),
   );
 
-export const archive = subcommands(run, replay);
+/** An empty text most likely comes from a shell variable that is not set. */
+function readNonEmpty(text: string): string {
+  if (text === '') throw new InvalidArgumentError('expected a text that is not empty');
+  return text;
+}
+
+function readProperty(text: string): readonly [name: string, value: string] {
+  const [, name, value] = /^([^=]+)=(.+)$/s.exec(text) ?? [];
+  if (name === undefined || value === undefined)
+    throw new InvalidArgumentError('expected a name and a value, such as customer=4711');
+  return [name, value];
+}
+
+const erase: Subcommand = (register) =>
+  register(
+    archiveCommand('erase')
+      .description('DELETE the messages with some keys, ids or properties from an archive; try --plan first')
+      .option('--topic <name>', 'erase only in this topic (default: all topics of the cluster)')
+      .option('--key <key>', 'erase the messages with this key, repeatable', collect(readNonEmpty))
+      .option('--id <id>', 'erase the message with this id, repeatable', collect(readNonEmpty))
+      .option(
+        '--property <name=value>',
+        'erase the messages whose property has this value, repeatable',
+        collect(readProperty),
+      )
+      .option('--plan', 'count the messages, but erase nothing'),
+    async (invocation, { options }) =>
+      (await import('../archive/erase.ts')).eraseFromArchive(invocation, options),
+  );
+
+export const archive = subcommands(run, replay, erase);

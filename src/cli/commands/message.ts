@@ -218,7 +218,7 @@ const find: Subcommand = (register) =>
     const { archive } = options;
     if (archive === undefined) return findAtBrokers(invocation, text?.trim(), options);
     const { findInArchive } = await import('../archive/find.ts');
-    return findInArchive(invocation, text?.trim(), { ...options, archive });
+    return findInArchive(invocation, text, { ...options, archive });
   });
 
 const resend: Subcommand = (register) =>

@@ -260,7 +260,7 @@ end
  * Counts the entries that the group has read, because Redis 7.0 does not replicate its own `entries-read`.
  * XINFO STREAM copies the whole first and last entry, so it is called only if the count is unknown or unread
  * entries may have been trimmed. Trimming starts at the oldest entry, so the group has missed nothing while
- * the last entry that it read still exists.
+ * the last entry that it read still exists. A caller that wants the offset also learns of entries that XDEL has removed.
  */
 const COUNT_PASSED = `
 local function countPassed(before, first, last, read)
@@ -269,7 +269,7 @@ local function countPassed(before, first, last, read)
   local mayHaveMissed
   if first then mayHaveMissed = not call('XRANGE', stream, before, before)[1]
   else mayHaveMissed = call('XLEN', stream) == 0 end
-  if mayHaveMissed or (state == 'drained' and not position) then
+  if mayHaveMissed or (state == 'drained' and (not position or ARGV[10] == 'offset')) then
     local about = call('XINFO', 'STREAM', stream)
     local added, oldest = field(about, 'entries-added'), field(about, 'first-entry')
     if not oldest or oldest[1] == first then
@@ -281,6 +281,7 @@ local function countPassed(before, first, last, read)
   if position and (decimal(position + read) ~= noted[1] or last ~= noted[2]) then
     call('HSET', owner, 'position', decimal(position + read), 'positionId', last)
   end
+  return position
 end
 `;
 
@@ -308,19 +309,20 @@ local function takeNew(cut)
     local entry = call('XREVRANGE', stream, '+', '-', 'COUNT', '1')[1]
     if entry and entry[1] ~= last then newest = entry[1] else state = 'drained' end
   end
-  countPassed(before, first, last, read)
+  offset = countPassed(before, first, last, read)
 end
 `;
 
 /**
  * Acknowledges entries, then fetches more. KEYS[3]: the hash that limits reading while an ordered topic's queues change
  * (`cutKey`). ARGV: the entries to acknowledge, a count, a number of bytes, the pending entries to take again (none:
- * new ones), `ordered`, and `newest` to look at the end of the Stream. Answers heads, bodies, the pending entries
- * beyond the bytes, how many entries were trimmed unhandled, `drained|more|blocked`, and the newest id seen.
+ * new ones), `ordered`, `newest` to look at the end of the Stream, and `offset`. Answers heads, bodies, the pending entries
+ * beyond the bytes, how many entries were trimmed unhandled, `drained|more|blocked`, the newest id seen, and the number of
+ * entries that were written before the first new one, if that is known.
  */
 export const TAKE = `${AS_OWNER}
 if ARGV[4] ~= '' then call('XACK', stream, group, unpack(words(ARGV[4]))) end
-local count, maxBytes, trimmed, state, newest = tonumber(ARGV[5]), tonumber(ARGV[6]), 0, 'more', ''
+local count, maxBytes, trimmed, state, newest, offset = tonumber(ARGV[5]), tonumber(ARGV[6]), 0, 'more', ''
 ${PACK}${TAKE_NEW}
 local function takeAgain(id)
   if bytes >= maxBytes then rest[#rest + 1] = id; return end
@@ -345,7 +347,21 @@ elseif count > 0 then
     takeNew(not cut[2] and cut[1])
   end
 end
-return {table.concat(heads), table.concat(bodies), rest, trimmed, state, newest}`;
+return {table.concat(heads), table.concat(bodies), rest, trimmed, state, newest, offset and decimal(offset) or ''}`;
+
+/** A message has at most 1 MiB, and Redis copies each entry that a script reads. */
+const ENTRIES_PER_READ_BACK = 32;
+
+/**
+ * Answers the group's position, and the ids of the entries up to it, newest first. With an entry id in ARGV[4], the ids
+ * are those before that entry.
+ */
+export const READ_BACK = `${AS_OWNER}
+local noted, ids = call('HMGET', owner, 'position', 'positionId'), {}
+if not noted[1] then return {'', ids} end
+local last = ARGV[4] == '' and noted[2] or '(' .. ARGV[4]
+for at, entry in ipairs(call('XREVRANGE', stream, last, '-', 'COUNT', '${ENTRIES_PER_READ_BACK}')) do ids[at] = entry[1] end
+return {noted[1], ids}`;
 
 /**
  * Records the attempts of pending entries. ARGV: pairs of an entry and its new delivery count. Answers the entries that

@@ -34,6 +34,15 @@ ${script}`;
 /** Appends one entry. KEYS[1]: the Stream. ARGV: the fields of the entry. */
 export const APPEND_SCRIPT = `return redis.call('XADD', KEYS[1], '*', (table.unpack or unpack)(ARGV))`;
 
+/** The same for an entry whose body is given in hexadecimal, because a node's own connections carry only text. */
+export const APPEND_HEX_SCRIPT = `
+local bytes = {}
+for code = 0, 255 do bytes[string.format('%02x', code)] = string.char(code) end
+for at = 1, #ARGV, 2 do
+  if ARGV[at] == 'body' then ARGV[at + 1] = string.gsub(ARGV[at + 1], '..', bytes) end
+end
+${APPEND_SCRIPT}`;
+
 /**
  * Rejects writes with older routes from now on. Further KEYS: pairs of a Stream and its `cutKey`, in which the Stream's
  * last entry id is recorded in the same step. The script always writes, so that a WAIT after it covers an earlier run

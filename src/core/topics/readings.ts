@@ -24,6 +24,10 @@ export type QueuePosition = {
    * message that was written between two requests would count as acknowledged.
    */
   readonly done?: number;
+  /** The queue's `written` at the moment of `done`, if the broker reports the two together. */
+  readonly end?: number | undefined;
+  /** True if some member of the group is known to have read from the queue, at any time. */
+  readonly wasRead?: boolean | undefined;
   /** The part of `backlog` that a member has fetched. Absent if the broker does not say. */
   readonly pending?: number | undefined;
   readonly isEstimate?: boolean | undefined;

@@ -97,6 +97,7 @@ function queuesConsumer(
       readers,
       offset,
       fault: faultOf(stream, offset),
+      wasRead: position?.wasRead ?? (offset ?? 0) > (stream.oldest ?? 0),
     };
   });
   // Redis has no list of a group's live members. So on Redis Streams, an idle consumer that does not use the SDK cannot
@@ -155,6 +156,8 @@ function setPositions(
       offset,
       fault,
       done: written - own,
+      end: written,
+      wasRead: (offset ?? 0) > oldest,
       pending: sampled.inFlight ?? 0,
       backlog: own + sum(returned.map((one) => one.behind)),
       oldestAgeMs: mostOf([sampled, ...returned], (one) => one.oldestAgeMs),

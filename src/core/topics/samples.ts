@@ -90,6 +90,8 @@ const streamPositionSchema = z.object({
   readers: z.array(z.string()).nullable(),
   /** How often the claim has been renewed. The next sample tells by it whether the claim's holder lives. */
   renewals: z.number(),
+  /** On Streams: a member has claimed the queue at some time, or a client has read without a claim. */
+  wasRead: z.boolean().optional(),
   /** An entry and the number of entries written before it. The next sample counts from there. */
   mark: z.object({ id: z.string(), before: z.number() }).optional(),
   /** The committed offset, unclamped, or null if there is none. Only from brokers that number their messages. */

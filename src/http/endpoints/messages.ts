@@ -3,6 +3,7 @@
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { principalOf } from '../../core/access/roles.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import type { PermittedTopic } from '../../core/state/applications/grants.ts';
 import { rateLimitsOf } from '../../core/state/applications/ownership.ts';
 import type { DetailViews } from '../../core/topics/details.ts';
 import type { MessageViews } from '../../core/topics/messages/views.ts';
@@ -80,23 +81,40 @@ export const messageCancel = serveBody(ENDPOINTS.messageCancel, ({ topic: permit
   return askForMessages(ports, 'messageCancel', { topic, places, ...body });
 });
 
-export const messageSend = serveBody(ENDPOINTS.messageSend, ({ topic: permitted, body, by, ports }) => {
-  if (!permitted.ok) return permitted;
-  const { name: topic, places, access, writeStop, traits, change } = permitted.value;
+/** Returns the topic's rate limit, unless a node may not write to the topic now. */
+function limitOfWritable({ name, access, writeStop, traits, change }: PermittedTopic): Result<number | null> {
   if (writeStop !== undefined || traits.permission === 'read')
     return refused(
       'notPermitted',
-      `Topic ${topic} takes no messages, because ${writeStop ? `${writeStop.by} has stopped its writes` : 'it has the permission `read`'}.`,
+      `Topic ${name} takes no messages, because ${writeStop ? `${writeStop.by} has stopped its writes` : 'it has the permission `read`'}.`,
     );
   if (change !== null)
     return refused(
       'busy',
-      `The queues of ${topic} are being changed. Until that is over, send with the SDK or a gateway.`,
+      `The queues of ${name} are being changed. Until that is over, send with the SDK or a gateway.`,
     );
-  const limitPerSecond =
-    access.kind === 'owned' ? (rateLimitsOf(access.application).get(topic) ?? null) : null;
-  return askForMessages(ports, 'messageSend', { topic, places, ...body, by, limitPerSecond });
+  return accepted(access.kind === 'owned' ? (rateLimitsOf(access.application).get(name) ?? null) : null);
+}
+
+export const messageSend = serveBody(ENDPOINTS.messageSend, ({ topic: permitted, body, by, ports }) => {
+  if (!permitted.ok) return permitted;
+  const limit = limitOfWritable(permitted.value);
+  if (!limit.ok) return limit;
+  const { name: topic, places } = permitted.value;
+  return askForMessages(ports, 'messageSend', { topic, places, ...body, by, limitPerSecond: limit.value });
 });
+
+export const messageReplay = serveBody(
+  ENDPOINTS.messageReplay,
+  ({ parameters, query, topic, body, by, ports }) => {
+    if (!topic.ok) return topic;
+    const limit = limitOfWritable(topic.value);
+    if (!limit.ok) return limit;
+    const { places } = topic.value;
+    const order = { ...query, ...parameters, ...body, places, by, limitPerSecond: limit.value };
+    return askForMessages(ports, 'messageReplay', order);
+  },
+);
 
 export const messageTail = serveBody(ENDPOINTS.messageTail, async ({ topic, body, ports }) => {
   if (!topic.ok) return topic;

@@ -4,6 +4,7 @@ import type { GatewayAddress } from '../../core/streams/session-messages.ts';
 import type { SdkListener } from '../sdk-event.ts';
 import type { ReceivedMessage, TraceContext } from '../stream-message.ts';
 import type { ConsumerTimes } from './limits.ts';
+import type { OnPassed } from './positions.ts';
 
 /** A message as a handler gets it, and where it was read. */
 export type Delivery<Value = unknown> = ReceivedMessage & {
@@ -73,6 +74,8 @@ export type MemberSettings = {
   readonly maxBatchSize: number;
   /** The option `NO_DEAD_LETTERS`. */
   readonly retriesForEver?: boolean;
+  /** The option `ON_PASSED`. */
+  readonly onPassed?: OnPassed | undefined;
   /** Must not throw. */
   readonly onEvent: SdkListener;
   readonly schema?: StandardSchemaV1 | undefined;

@@ -10,7 +10,7 @@ import type { Queue } from '../../core/streams/session-messages.ts';
 import { EXTERNAL_LIMITS, type OpenSource, type Source, type SourcePlace } from '../external/port.ts';
 import { parseBody } from '../message-schema.ts';
 import { describeError } from '../sdk-event.ts';
-import { traceOf } from '../stream-message.ts';
+import { traceOf, withFirstSend } from '../stream-message.ts';
 import { becomesDeadLetter, type FailureKind, handlerFailureKind } from './batches.ts';
 import type { Delivery } from './delivery.ts';
 import type { PooledQueue } from './handler-pool.ts';
@@ -278,7 +278,7 @@ export class ExternalReader implements PooledQueue {
     signal: AbortSignal,
   ): Delivery {
     return {
-      ...message,
+      ...withFirstSend(message),
       tag: tagOf(message),
       topic: this.#place.topic,
       group: this.#place.cluster.name,

@@ -37,7 +37,8 @@ export class ExternalReaders {
       for (const cluster of clusters) {
         const key = `${route.topic} ${cluster.name} ${cluster.addresses.toSorted()}`;
         wanted.add(key);
-        const place = { cluster, topic: route.topic, isOrdered: route.order, consumerGroup, tags };
+        const { onPassed } = this.#context.settings;
+        const place = { cluster, topic: route.topic, isOrdered: route.order, consumerGroup, tags, onPassed };
         // After a short pause, a key's next message must not start beside the handler of its last.
         if (!this.#readers.has(key))
           this.#readers.set(

@@ -14,6 +14,7 @@ import { LateSuccesses } from './late-successes.ts';
 import { Lease } from './lease.ts';
 import { CONSUMER_LIMITS } from './limits.ts';
 import { deniesScripts, openMaster, problemOf, RIGHTS, type RoutedMaster } from './master-access.ts';
+import { withPositions } from './numbered-store.ts';
 import { PlainStore } from './plain-store.ts';
 import { type QueueHost, QueueReader } from './queue-reader.ts';
 import {
@@ -280,7 +281,7 @@ export class MasterReader implements QueueHost {
     this.#check(connections);
     const { claimant } = this.#host;
     const store = this.#mayRunScripts
-      ? scriptStore(work, leases, claimant)
+      ? withPositions(scriptStore(work, leases, claimant), settings, this.#group)
       : new PlainStore(work, claimant, time);
     settings.onEvent({ type: 'connected', group: this.#group, epoch, address });
     const renewMs = Math.min(times.renewMs, Math.max(times.pollMs, times.claimIdleMs / 3));

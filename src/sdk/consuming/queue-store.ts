@@ -9,13 +9,15 @@ import {
   NOTE_DELETION,
   NOTE_FAILURES,
   PUT_ASIDE,
+  READ_BACK,
   RELEASE,
   RENEW,
   TAKE,
 } from '../../core/streams/ownership-scripts.ts';
 import type { BrokerReply } from '../ports.ts';
-import { decodeProperties, type ReceivedMessage } from '../stream-message.ts';
+import { decodeProperties } from '../stream-message.ts';
 import { CONSUMER_LIMITS } from './limits.ts';
+import type { PositionedMessage } from './positions.ts';
 import { listOf, type TimedLink, type Words } from './waiting.ts';
 
 export type Claimant = { readonly consumerGroup: string; readonly session: string; readonly member: string };
@@ -66,11 +68,13 @@ export type Take = {
   readonly isOrdered: boolean;
   /** Whether to return the Stream's newest id. That is optional, because Redis has to copy the last entry for it. */
   readonly wantsNewest: boolean;
+  /** Whether `firstOffset` has to be exact, which costs a copy of the Stream's first and last entry. */
+  readonly wantsOffset?: boolean;
 };
 
 export type FetchedEntry = {
   readonly entryId: string;
-  readonly message: ReceivedMessage | 'malformed' | 'forAnotherGroup';
+  readonly message: PositionedMessage | 'malformed' | 'forAnotherGroup';
   readonly bytes: number;
 };
 
@@ -85,6 +89,8 @@ export type TakenEntries = {
    */
   readonly state: 'drained' | 'more' | 'blocked';
   readonly newestId: string | null;
+  /** How many entries were written to the Stream before the first new one, if that is known. */
+  readonly firstOffset?: number | null;
 };
 
 type DeadLetter = {
@@ -95,7 +101,6 @@ type DeadLetter = {
   readonly reason: string;
 };
 
-/** The Redis operations of a consumer on the queues of one master. Every method may reject with BrokerError. */
 /** What a member knew of a queue when its claim ended. `unhandled` is a lower bound of the messages that waited for a handler. */
 export type EndedClaim = {
   readonly generation: number;
@@ -103,6 +108,7 @@ export type EndedClaim = {
   readonly unhandled: number;
 };
 
+/** The Redis operations of a consumer on the queues of one master. Every method may reject with BrokerError. */
 export type QueueStore = {
   claim(claims: readonly Claim[]): Promise<readonly ClaimAnswer[]>;
   renew(renewals: readonly Renewal[]): Promise<readonly boolean[]>;
@@ -129,6 +135,14 @@ export type QueueStore = {
   release(hold: QueueHold): Promise<void>;
 };
 
+export type ScriptStore = QueueStore & {
+  /** Lists one page of the entries that the group has fetched, newest first, and says how many there have ever been. */
+  readBack(
+    hold: QueueHold,
+    beforeId: string | null,
+  ): Promise<{ readonly position: number | null; readonly entryIds: readonly string[] }>;
+};
+
 export const renewalWords = (
   { consumerGroup, session }: Claimant,
   renewals: readonly Renewal[],
@@ -141,7 +155,7 @@ export const renewalWords = (
  * The `QueueStore` that uses Lua scripts. Claims and renewals use a separate connection, `leases`, because the WAIT
  * that follows them blocks it.
  */
-export function scriptStore(work: TimedLink, leases: TimedLink, claimant: Claimant): QueueStore {
+export function scriptStore(work: TimedLink, leases: TimedLink, claimant: Claimant): ScriptStore {
   const { consumerGroup, session, member } = claimant;
   const { idsPerCall, deadLetters, deadLetterBytes } = CONSUMER_LIMITS;
   const keysOf = ({ stream }: Claim | QueueHold): Words => [stream, ownerKey(stream, consumerGroup)];
@@ -175,8 +189,8 @@ export function scriptStore(work: TimedLink, leases: TimedLink, claimant: Claima
     },
     pending: async (hold, afterId) =>
       listOf(await asOwner(LIST_PENDING, hold, [afterId, idsPerCall])).map(pendingOf),
-    take: async (hold, { acknowledged, again, count, bytes, isOrdered, wantsNewest }) => {
-      const flags = [isOrdered ? 'ordered' : '', wantsNewest ? 'newest' : ''];
+    take: async (hold, { acknowledged, again, count, bytes, isOrdered, wantsNewest, wantsOffset }) => {
+      const flags = [isOrdered ? 'ordered' : '', wantsNewest ? 'newest' : '', wantsOffset ? 'offset' : ''];
       const values = [acknowledged.join(' '), count, bytes, again.join(' '), ...flags];
       return takenOf(await asOwner(TAKE, hold, values, [cutKey(hold.stream)]));
     },
@@ -200,6 +214,7 @@ export function scriptStore(work: TimedLink, leases: TimedLink, claimant: Claima
     },
     noteDeletion: async (hold, { newestId, unhandled }, { key, field }) =>
       (await asOwner(NOTE_DELETION, hold, [newestId, field, unhandled], [key])) === 1,
+    readBack: async (hold, beforeId) => readBackOf(await asOwner(READ_BACK, hold, [beforeId ?? ''])),
     release: async (hold) => void (await asOwner(RELEASE, hold, [])),
   };
 }
@@ -224,8 +239,16 @@ function pendingOf(reply: BrokerReply): Pending {
   };
 }
 
+const numberOrNull = (reply: BrokerReply | undefined): number | null =>
+  String(reply ?? '') === '' ? null : Number(reply);
+
+function readBackOf(reply: BrokerReply): Awaited<ReturnType<ScriptStore['readBack']>> {
+  const [position, entryIds] = listOf(reply);
+  return { position: numberOrNull(position), entryIds: listOf(entryIds).map(String) };
+}
+
 function takenOf(reply: BrokerReply): TakenEntries {
-  const [heads, bodies, rest, trimmed, stateWord, newestId] = listOf(reply);
+  const [heads, bodies, rest, trimmed, stateWord, newestId, firstOffset] = listOf(reply);
   const state = String(stateWord);
   return {
     entries: Buffer.isBuffer(heads) && Buffer.isBuffer(bodies) ? new PackedEntries(heads, bodies).all() : [],
@@ -233,6 +256,7 @@ function takenOf(reply: BrokerReply): TakenEntries {
     trimmed: Number(trimmed),
     state: state === 'drained' || state === 'blocked' ? state : 'more',
     newestId: String(newestId) || null,
+    firstOffset: numberOrNull(firstOffset),
   };
 }
 

@@ -14,11 +14,12 @@ import { parseBody } from '../message-schema.ts';
 import type { LeaseStandby, OpenBrokerLink, TimePort } from '../ports.ts';
 import { describeError } from '../sdk-event.ts';
 import type { ClientMeter } from '../session.ts';
-import { type ReceivedMessage, traceOf } from '../stream-message.ts';
+import { type ReceivedMessage, traceOf, withFirstSend } from '../stream-message.ts';
 import { type FailureKind, handlerFailureKind } from './batches.ts';
 import type { Delivery, MemberSettings } from './delivery.ts';
 import { type HandlerPool, ThroughputMeter, type TrialSlot } from './handler-pool.ts';
 import { CONSUMER_LIMITS, type ConsumerTimes } from './limits.ts';
+import { POSITION, positionOf } from './positions.ts';
 import type { Attempts } from './queue-store.ts';
 
 /** What all queues of a member share. */
@@ -276,13 +277,15 @@ export class QueueWork {
   }
 
   #deliveryOf(
-    { message, entryId, attempt }: HandlerJob,
+    { message: received, entryId, attempt }: HandlerJob,
     value: unknown,
     generation: number,
     signal: AbortSignal,
   ): Delivery {
     const { topic, group, queue } = this.#place;
+    const message = withFirstSend(received);
     const { id, key, body, properties, bornWallMs } = message;
+    const position = positionOf(received);
     return {
       id,
       key,
@@ -300,6 +303,7 @@ export class QueueWork {
       trace: traceOf(properties),
       value,
       ...(message.isResent && { isResent: true }),
+      ...(position && { [POSITION]: position }),
     };
   }
 

@@ -1,6 +1,7 @@
 /** What producers and consumers need of Kafka's and RocketMQ's own clients. */
 import type { RouteAnswer } from '../../contract/routes.ts';
 import type { Refusal, Result } from '../../core/primitives/refusal.ts';
+import type { OnPassed, PositionedMessage } from '../consuming/positions.ts';
 import type { CheckedMessage } from '../producer-input.ts';
 import { decodeProperties, type ReceivedMessage } from '../stream-message.ts';
 
@@ -89,7 +90,7 @@ export type ExternalWriter = {
 };
 
 export type Fetched = {
-  readonly message: ReceivedMessage;
+  readonly message: PositionedMessage;
   /** Set if the body cannot be decompressed. The message then fails without reaching the handler. */
   readonly whyUnreadable?: string;
   readonly queue: number;
@@ -124,6 +125,8 @@ export type Source = {
 export type SourcePlace = ExternalTopicPlace & {
   readonly consumerGroup: string;
   readonly tags?: readonly string[] | undefined;
+  /** If it is set, the messages need their positions. */
+  readonly onPassed?: OnPassed | undefined;
 };
 
 /** What a source may use of the reader that has opened it. */

@@ -2,14 +2,16 @@
 import { createHash } from 'node:crypto';
 import type { MessageOptions, MessageView, Producer, SimpleConsumer } from 'rocketmq-client-nodejs';
 import {
+  isPlainName,
   KEYS_PROPERTY,
-  OWN_PROPERTY,
+  MORE_PREFIX,
   ownFieldsOf,
   RESENT_PROPERTY,
+  rocketmqPartsOf,
 } from '../../brokers/rocketmq/own-property.ts';
 import { CLIENT_PACKAGES } from '../../core/primitives/broker-kinds.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
-import { isTag, TAG_PROPERTY, tagOf } from '../../core/primitives/tags.ts';
+import { TAG_PROPERTY } from '../../core/primitives/tags.ts';
 import { pause } from '../limits.ts';
 import { requirePackage } from '../optional-packages.ts';
 import { describeError } from '../sdk-event.ts';
@@ -98,13 +100,7 @@ export async function startClient<Of extends Client>(
   );
 }
 
-const MORE_PREFIX = '+';
-const isPlainName = (text: string): boolean => /^[a-z][\w.-]{0,63}$/.test(text) && text !== OWN_PROPERTY;
-const isPlainValue = (text: string): boolean => /^[^\p{Cc}]+$/u.test(text) && text.trim() !== '';
 const isPlainKey = (text: string | null): text is string => text !== null && /^[\w.:-]{1,64}$/.test(text);
-
-/** A longer key stays only in the SDK's own property, because RocketMQ limits the size of all properties together. */
-const KEY_CHARACTERS = 1_024;
 
 /**
  * Makes the SDK's id the message's id in RocketMQ, for which the client has no option. The broker's index then finds the message by that
@@ -125,28 +121,12 @@ export function withOwnIds(producer: Producer): Producer {
 
 export function rocketmqMessageOf(
   { topic, isOrdered }: ExternalTopicPlace,
-  { id, key, body, properties, delayMs }: ExternalMessage,
+  message: ExternalMessage,
 ): MessageOptions {
-  const all = Object.entries(properties);
-  const plain = all.filter(([name, value]) => isPlainName(name) && isPlainValue(value));
-  const more = all
-    .filter((entry) => !plain.includes(entry))
-    .map(([name, value]) => [MORE_PREFIX + name, value]);
-  // RocketMQ refuses an empty body.
-  const own = {
-    id,
-    ...(key !== null && { key }),
-    ...(body.length === 0 && { isEmpty: 'true' }),
-    ...Object.fromEntries(more),
-  };
-  const tag = tagOf({ properties });
-  const keys = properties[KEYS_PROPERTY] ?? key;
+  const { key, delayMs } = message;
   return {
     topic,
-    body: body.length === 0 ? Buffer.from(' ') : body,
-    keys: keys !== null && isPlainValue(keys) && keys.length <= KEY_CHARACTERS ? [keys] : [],
-    ...(isTag(tag) && { tag }),
-    properties: new Map([...plain, [OWN_PROPERTY, JSON.stringify(own)]]),
+    ...rocketmqPartsOf(message),
     ...(delayMs > 0 && { delay: delayMs }),
     ...(isOrdered &&
       key !== null && { messageGroup: isPlainKey(key) ? key : createHash('sha1').update(key).digest('hex') }),

@@ -8,6 +8,7 @@ import type { MessageQueue, MessageView, SimpleConsumer } from 'rocketmq-client-
 import { DECOMPRESSION_LIMITS } from '../../core/primitives/decompression-limits.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
 import { tagExpression } from '../../core/primitives/tags.ts';
+import { type MessagePosition, POSITION } from '../consuming/positions.ts';
 import { requirePackage } from '../optional-packages.ts';
 import { EXTERNAL_LIMITS, type ExternalOptions, type Fetched, type OpenSource, type Source } from './port.ts';
 import { decompressedMessageOf, withoutDecompression } from './rocketmq-bodies.ts';
@@ -32,6 +33,15 @@ const FAILED_POLL_PAUSE_MS = 1_000;
 /** The permissions READ and READ_WRITE of RocketMQ's gRPC protocol. */
 const READABLE: readonly number[] = [2, 4];
 const ignore = (): void => undefined;
+
+/**
+ * The proxy says only in the receipt where a message is from. Its fifth field is 0 unless that is a retry topic, and the
+ * next three are the broker set, the queue and the offset.
+ */
+function positionOf({ receiptHandle = '' }: MessageView): MessagePosition | undefined {
+  const [, group, queue, offset] = /^(?:\S+ ){4}0 (\S+) (\d+) (\d+)(?: |$)/.exec(receiptHandle) ?? [];
+  return group === undefined ? undefined : { group, queue: Number(queue), offset: Number(offset) };
+}
 
 class RocketmqSource implements Source {
   readonly aheadPerHandler = 2;
@@ -198,6 +208,7 @@ class RocketmqSource implements Source {
     const content = decompressedMessageOf(view);
     return {
       ...content,
+      ...(this.#place.onPassed && { message: { ...content.message, [POSITION]: positionOf(view) } }),
       queue: 0,
       entryId: String(view.offset ?? ''),
       lane: view.messageGroup || content.message.id,

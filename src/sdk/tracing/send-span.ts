@@ -41,10 +41,9 @@ function failureOf(outcomes: readonly SendOutcome[]): SpanFailure | null {
 export async function inSendSpan(
   telemetry: OpenTelemetry,
   topic: string,
-  messages: readonly unknown[],
+  { messages, isBatch }: { readonly messages: readonly unknown[]; readonly isBatch: boolean },
   send: (carried: Properties) => Promise<SendOutcome[]>,
 ): Promise<SendOutcome[]> {
-  const isBatch = messages.length > 1;
   const parent = telemetry.context?.active() ?? EMPTY_CONTEXT;
   const span = startSpan(telemetry, {
     type: 'send',

@@ -26,12 +26,13 @@ import type {
   Counted,
   MessageViews,
   PermittedSubscription,
+  ReplayOrder,
   ResendOrder,
 } from '../../core/topics/messages/views.ts';
 import type { Reposition, Repositioned } from '../../core/topics/reposition.ts';
 import type { FeaturePorts } from '../feature.ts';
 import { search } from './search.ts';
-import { senderOf, tail } from './send-and-tail.ts';
+import { type AwaitTurn, senderOf, tail, turnsOf } from './send-and-tail.ts';
 
 type Part = Subscription & { readonly broker: TopicBroker };
 
@@ -163,6 +164,26 @@ async function resend(parts: readonly Part[], order: ResendOrder): Promise<Resul
   return refused('unknownGroup', why, { field: 'group' });
 }
 
+/** A topic whose queues are being changed takes no replay, so its places are all of one kind. */
+async function replay(
+  part: Part,
+  order: ReplayOrder,
+  awaitTurn: AwaitTurn,
+): ReturnType<MessageViews['messageReplay']> {
+  const { cluster, topic, by, limitPerSecond } = order;
+  const awaited = await awaitTurn(`${cluster}/${topic}`, order.messages.length, limitPerSecond);
+  if (!awaited.ok) return awaited;
+  const messages = order.messages.map(({ id, key, properties, bornWallMs, bodyBase64 }) => ({
+    id,
+    key,
+    properties,
+    bornWallMs,
+    body: Buffer.from(bodyBase64, 'base64'),
+  }));
+  const stored = await part.broker.replay(part, { messages, by });
+  return stored.ok ? accepted({ stored: stored.value }) : stored;
+}
+
 async function cancel(
   { node }: FeaturePorts,
   brokerOf: BrokerOf,
@@ -200,12 +221,14 @@ export function messageViews(ports: FeaturePorts): MessageViews {
       const parts = await partsOf(ports, brokerOf, names, operation);
       return parts.ok ? work(parts.value) : parts;
     });
-  const send = senderOf(ports);
+  const awaitTurn = turnsOf(ports);
+  const send = senderOf(ports, awaitTurn);
   return {
     messageSend: (order) => serve((brokerOf) => send(brokerOf, order)),
     messageTail: (query) => serve((brokerOf) => tail(ports, brokerOf, query)),
     messageSearch: (query) => serve((brokerOf) => search(ports, query, brokerOf)),
     messageResend: (order) => about(order, 'resend', (parts) => resend(parts, order)),
+    messageReplay: (order) => about(order, 'resend', ([part]) => replay(part, order, awaitTurn)),
     messageCancel: (order) => serve((brokerOf) => cancel(ports, brokerOf, order)),
     deadLetterList: (query) => about(query, 'readDeadLetters', (parts) => listDeadLetters(parts, query)),
     deadLetterGet: (query) =>

@@ -14,27 +14,37 @@ import { GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
 import type { SendOrder, Sent, TailPage, TopicTailQuery } from '../../core/topics/messages/views.ts';
 import type { FeaturePorts } from '../feature.ts';
 
-export function senderOf({
-  node,
-  brokers,
-}: FeaturePorts): (brokerOf: BrokerOf, order: SendOrder) => Promise<Result<Sent>> {
+/** Waits until this node may write that many messages to the topic `cluster/name`, under the topic's rate limit. */
+export type AwaitTurn = (topic: string, count: number, perSecond: number | null) => Promise<Result<null>>;
+
+export function turnsOf({ brokers }: FeaturePorts): AwaitTurn {
   /** For each topic that is at its rate limit, when this node may send to it again. */
   const freeMs = new Map<string, number>();
+  return async (topic, count, perSecond) => {
+    const nowMs = brokers.clock.now().monotonicMs;
+    for (const [other, atMs] of freeMs) if (atMs <= nowMs) freeMs.delete(other);
+    const waitMs = (freeMs.get(topic) ?? nowMs) - nowMs;
+    if (waitMs > SEARCH_LIMITS.sendWaitMs)
+      return refused('rateLimited', `Topic ${topic} has reached its rate limit. Send less.`);
+    freeMs.set(topic, nowMs + waitMs + (1_000 * count) / (perSecond ?? Number.POSITIVE_INFINITY));
+    await sleep(waitMs);
+    return accepted(null);
+  };
+}
+
+export function senderOf(
+  { node }: FeaturePorts,
+  awaitTurn: AwaitTurn,
+): (brokerOf: BrokerOf, order: SendOrder) => Promise<Result<Sent>> {
   let turn = 0;
   return async (brokerOf, { topic, places: permitted, bodies, key, tag, by, limitPerSecond }) => {
     const places = await node.reachablePlaces(topic, permitted, GOVERNANCE_LEVEL);
     if (!places.ok) return places;
     const first = must(places.value[0], 'a named topic has a place');
-    const perSecond = limitPerSecond ?? Number.POSITIVE_INFINITY;
-    const messages = bodies.slice(0, Math.ceil(perSecond)).map((body) => ({ id: v7(), body }));
-    const name = `${first.cluster}/${topic}`;
-    const nowMs = brokers.clock.now().monotonicMs;
-    for (const [other, atMs] of freeMs) if (atMs <= nowMs) freeMs.delete(other);
-    const waitMs = (freeMs.get(name) ?? nowMs) - nowMs;
-    if (waitMs > SEARCH_LIMITS.sendWaitMs)
-      return refused('rateLimited', `Topic ${topic} has reached its rate limit. Send less.`);
-    freeMs.set(name, nowMs + waitMs + (1_000 * messages.length) / perSecond);
-    await sleep(waitMs);
+    const allowed = bodies.slice(0, Math.ceil(limitPerSecond ?? Number.POSITIVE_INFINITY));
+    const messages = allowed.map((body) => ({ id: v7(), body }));
+    const awaited = await awaitTurn(`${first.cluster}/${topic}`, messages.length, limitPerSecond);
+    if (!awaited.ok) return awaited;
     turn += 1;
     const properties = { ...(tag && { [TAG_PROPERTY]: tag }) };
     const stored = await brokerOf(first.kind).send([first, ...places.value.slice(1)], {

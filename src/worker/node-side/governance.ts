@@ -68,6 +68,7 @@ const CERTIFICATES_WAIT_MS = 3_000;
 const CHANGING_VIEWS: ReadonlySet<keyof Views> = new Set([
   'messageSend',
   'messageResend',
+  'messageReplay',
   'messageCancel',
   'deadLetterSettle',
   'consumerGroupForget',

@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict';
 import { truncateSync } from 'node:fs';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { archiveFor } from '../../archive/fixture.ts';
 import { runLine } from '../run-against.ts';
@@ -29,7 +30,7 @@ test('a mistake in a command line of the archive is named', async (t) => {
 test('a search shows its hits beside a damaged file, and fails', async (t) => {
   const { store, addParquetFile, files } = archiveFor(t);
   await addParquetFile({ key: '4711' });
-  const path = store.localPath((await files())[0]?.path ?? '');
+  const path = join(store.name, (await files())[0]?.path ?? '');
   truncateSync(path, 50);
   await addParquetFile({ key: '4711', body: 'paid \u001b[2J' });
   const { exit, stdout, stderr } = await withoutNodes('message find 4711', store.name);

@@ -1,5 +1,7 @@
 /** Two archives of three ordered topics, one on each kind of broker, go through every fault under traffic. */
 import { test } from 'node:test';
+import { Dice } from '../../simulation/profiles/dice.ts';
+import { streamsOf } from '../../simulation/world/streams.ts';
 import { ArchiveUser, stop } from '../../support/archive/archive-user.ts';
 import {
   DISK_MEGABYTES,
@@ -8,6 +10,7 @@ import {
   survivesFullDisk,
   survivesOutage,
 } from '../../support/archive/cases.ts';
+import { type MishapStage, reportsEveryHole } from '../../support/archive/mishaps.ts';
 import { startS3, whyNoS3 } from '../../support/archive/s3-server.ts';
 import { mountSmallDisk } from '../../support/disk-fault.ts';
 import { eventually } from '../../support/eventually.ts';
@@ -71,8 +74,24 @@ test('gaps: messages that a broker deletes while no archiver runs', NEEDS_JAVA, 
     await stock.wipe(topic);
   }
   user.start();
-  for (const topic of traffic.topics) await user.showsGap(topic, 'removed', sentWallMs);
+  for (const topic of traffic.topics) await user.showsGap(topic, sentWallMs);
   progress((await user.find('doomed --in-bodies')).stderr);
+});
+
+test('mishaps: every acknowledged message is found, or lies in a reported gap', NEEDS_JAVA, async (t) => {
+  const ground = await shared.get();
+  const { user, traffic, client } = await archivedTopics(t, ground, 'unlucky', false);
+  const stage: MishapStage = {
+    user,
+    traffic,
+    client,
+    progress,
+    skip: () => ground.pollux('consumer-group skip unlucky --to now'),
+    removeMessages: () =>
+      Promise.all(stockClientsOf(ground).map((stock) => stock.wipe(`unlucky-${stock.kind}`))),
+  };
+  t.diagnostic(`seed ${ENVIRONMENT.INTEROP_SEED}`);
+  await reportsEveryHole(stage, new Dice(streamsOf(ENVIRONMENT.INTEROP_SEED)('mishaps')));
 });
 
 // This test comes last, because it leaves brokers dead.

@@ -5,7 +5,7 @@ import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
 import { ArchiveUser } from '../../support/archive/archive-user.ts';
-import { replaysInOrder } from '../../support/archive/cases.ts';
+import { replaysInOrder, replaysToOneGroup } from '../../support/archive/cases.ts';
 import { ArchiveTraffic } from '../../support/archive/traffic.ts';
 import { environmentOf } from '../../support/tier.ts';
 import { type Ground, KINDS, PLACES } from './ground.ts';
@@ -55,7 +55,7 @@ export async function archivedTopics(
     for (const kind of KINDS)
       await replaysInOrder(user, traffic, client, { from: `${name}-${kind}`, to: `${name}-again-${kind}` });
   };
-  return { user, traffic, replaysEachKind };
+  return { user, traffic, client, replaysEachKind };
 }
 
 /** Java's own consumer judges the replay of a tombstone with a binary key and a binary header. */
@@ -63,12 +63,16 @@ async function replaysExactRecord({ kafka: { java } }: Ground, user: ArchiveUser
   const { code, stdout, stderr } = await user.replay('kept-kafka --to kept-again-kafka --key \\xff\\x00');
   assert.equal(code, 0, stdout + stderr);
   const [, content = 'no record'] =
-    /^\d+:\d+:\d+(:.*:binary=\w+):pollux-id=\w+$/.exec(await java('dump', 'kept-again-kafka')) ?? [];
+    /^\d+:\d+:\d+(:.*:binary=\w+):pollux-replayed=\w+:pollux-id=\w+$/.exec(
+      await java('dump', 'kept-again-kafka'),
+    ) ?? [];
   assert.ok((await java('dump', 'kept-kafka')).includes(content), content);
 }
 
 export async function archivesAndReplays(t: TestContext, ground: Ground): Promise<void> {
-  const { user, traffic, replaysEachKind } = await archivedTopics(t, ground, 'kept', false);
+  const [repaired, other] = ['kept-ledger', 'kept-mailer'];
+  const groups = ['kept', repaired, other];
+  const { user, traffic, client, replaysEachKind } = await archivedTopics(t, ground, 'kept', false, groups);
   await ground.kafka.java('send-hex', 'kept-kafka', 'ff00', 'fe', '-');
   traffic.acknowledged.push({ topic: 'kept-kafka', key: '\\xff\\x00', bodyBase64: '' });
   const body = randomBytes(16);
@@ -81,9 +85,13 @@ export async function archivesAndReplays(t: TestContext, ground: Ground): Promis
   );
   traffic.acknowledged.push({ topic: 'kept-rocketmq', key: 'order-1', bodyBase64: body.toString('base64') });
   user.start();
-  await traffic.stop();
   await user.hasEachOnce(traffic.acknowledged);
+  await traffic.flows();
+  await traffic.stop();
+  await user.isCompleteWith(traffic.acknowledged);
   assert.match((await user.find('customer-7')).stdout, /key: +order-1/);
   await replaysExactRecord(ground, user);
   await replaysEachKind();
+  for (const kind of KINDS)
+    await replaysToOneGroup(user, traffic, client, { topic: `kept-${kind}`, repaired, other });
 }

@@ -78,6 +78,13 @@ test('a batch has one span, which links to the contexts that its messages bring 
   );
 });
 
+test('a batch of one message has a count too', async (t) => {
+  const { producer } = await startProducer(t);
+  const spans = recordSpans(t);
+  await producer.sendBatch('orders', [{ body: 'alone' }]);
+  assert.equal(spans[0]?.attributes['messaging.batch.message_count'], 1);
+});
+
 test('a message without room for the context is sent without it, and the producer says so', async (t) => {
   const problems: string[] = [];
   const { producer, storedProperties } = await startProducer(t, (event) => {

@@ -39,18 +39,26 @@ export class ArchiveUser {
     return runPollux(this.#withSdk(`archive replay ${words}`), { ...this.setUp.environment, ...environment });
   }
 
+  erase(words: string) {
+    return runPollux(this.#line(`archive erase ${words}`), this.setUp.environment);
+  }
+
   find(words: string) {
     return runPollux(this.#line(`message find ${words}`), this.setUp.environment);
   }
 
   /** Searches the whole archive until `isReady` holds for the answer. */
-  answerWhen(what: string, isReady: (answer: Answer) => boolean): Promise<Answer> {
-    return eventually(what, async () => {
-      await sleep(SEARCH_PAUSE_MS);
-      const answer: Answer = JSON.parse((await this.find('--limit 100000 --json')).stdout);
-      if (isReady(answer)) return answer;
-      throw new Error(`${JSON.stringify(answer.topics)}\n${this.#archivers.at(-1)?.printed()}`);
-    });
+  answerWhen(what: string, isReady: (answer: Answer) => boolean, limitMs?: number): Promise<Answer> {
+    return eventually(
+      what,
+      async () => {
+        await sleep(SEARCH_PAUSE_MS);
+        const answer: Answer = JSON.parse((await this.find('--limit 100000 --json')).stdout);
+        if (isReady(answer)) return answer;
+        throw new Error(`${JSON.stringify(answer.topics)}\n${this.#archivers.at(-1)?.printed()}`);
+      },
+      limitMs,
+    );
   }
 
   /** Waits for the messages. The archive then has to have each once, byte for byte, and no gap. */
@@ -73,10 +81,10 @@ export class ArchiveUser {
     assertEachOnce(answer, expected);
   }
 
-  async showsGap(topic: string, cause: string, sentWallMs: number): Promise<void> {
-    await this.answerWhen(`${topic} has a gap with the cause ${cause}`, ({ topics }) =>
+  async showsGap(topic: string, sentWallMs: number): Promise<void> {
+    await this.answerWhen(`${topic} has a gap`, ({ topics }) =>
       (topics.find((one) => one.topic === topic)?.gaps ?? []).some(
-        (gap) => gap.cause === cause && gap.fromWallMs <= sentWallMs && sentWallMs <= gap.untilWallMs,
+        (gap) => gap.fromWallMs <= sentWallMs && sentWallMs <= gap.untilWallMs,
       ),
     );
   }

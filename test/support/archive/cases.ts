@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { groupBy } from '../../../src/core/primitives/lists.ts';
-import { Consumer, type ProducerOptions } from '../../../src/sdk/index.ts';
+import { Consumer, type Delivery, Producer, type ProducerOptions } from '../../../src/sdk/index.ts';
 import { eventually } from '../eventually.ts';
 import type { PolluxProcess } from '../pollux-process.ts';
 import { type ArchiveUser, says } from './archive-user.ts';
@@ -75,6 +75,15 @@ export async function survivesOutage(
   await user.hasEachOnce(traffic.acknowledged);
 }
 
+const keysOf = (messages: readonly SentMessage[]): string[] => [
+  ...new Set(messages.flatMap(({ key }) => key ?? [])),
+];
+
+const keyOptions = (messages: readonly SentMessage[]): string =>
+  keysOf(messages)
+    .map((key) => `--key ${key}`)
+    .join(' ');
+
 /** Replays the SDK's keys of `from`. The consumer group `to` reads the ordered topic of that name. */
 export async function replaysInOrder(
   user: ArchiveUser,
@@ -84,24 +93,75 @@ export async function replaysInOrder(
 ): Promise<void> {
   const sent = traffic.acknowledged.filter(({ topic, id }) => topic === from && id !== undefined);
   const expected = groupBy(sent, ({ key }) => key);
-  const keys = [...expected.keys()].map((key) => `--key ${key}`);
-  const { code, stdout, stderr } = await user.replay(`${from} --to ${to} ${keys.join(' ')}`);
+  const beganWallMs = Date.now();
+  const { code, stdout, stderr } = await user.replay(`${from} --to ${to} ${keyOptions(sent)}`);
   assert.equal(code, 0, stdout + stderr);
-  const open = new Set(sent.map(({ id }) => id));
-  const handled: SentMessage[] = [];
-  const consumer = new Consumer({
-    ...client,
-    topic: to,
-    consumerGroup: to,
-    handler: ({ id, key, properties, body }) => {
-      if (open.delete(id))
-        handled.push({ topic: from, id, key, properties, bodyBase64: body.toString('base64') });
-    },
-  });
+  const handler = handlerOfReplay(client, { topic: to, consumerGroup: to });
+  try {
+    const handled = await handler.gets(sent);
+    assert.deepEqual(
+      groupBy(handled, ({ key }) => key),
+      expected,
+    );
+    assert.ok(handler.deliveries.every(({ isResent, bornWallMs }) => isResent && bornWallMs < beganWallMs));
+  } finally {
+    await handler.close();
+  }
+}
+
+/** Collects what a consumer gets. `gets` waits for the messages, and returns their first deliveries in their order. */
+function handlerOfReplay(client: ProducerOptions, names: { topic: string; consumerGroup: string }) {
+  const deliveries: Delivery[] = [];
+  const consumer = new Consumer({ ...client, ...names, handler: (message) => void deliveries.push(message) });
   consumer.start();
-  await eventually('a handler gets the replay', () => open.size === 0).finally(() => consumer.close());
-  assert.deepEqual(
-    groupBy(handled, ({ key }) => key),
-    expected,
-  );
+  return {
+    deliveries,
+    close: () => consumer.close(),
+    async gets(sent: readonly SentMessage[]): Promise<SentMessage[]> {
+      await eventually('a handler gets the replay', () =>
+        sent.every((one) => deliveries.some(({ id }) => id === one.id)),
+      );
+      const open = new Map(sent.map(({ id, topic }) => [id, topic]));
+      return deliveries.flatMap(({ id, key, properties, body }) => {
+        const topic = open.get(id);
+        open.delete(id);
+        return topic === undefined ? [] : { topic, id, key, properties, bodyBase64: body.toString('base64') };
+      });
+    },
+  };
+}
+
+/** Replays the topic's messages to the consumer group `repaired`, while `other` reads the same topic and must get none. */
+export async function replaysToOneGroup(
+  user: ArchiveUser,
+  traffic: ArchiveTraffic,
+  client: ProducerOptions,
+  { topic, repaired, other }: Readonly<Record<'topic' | 'repaired' | 'other', string>>,
+): Promise<void> {
+  const sent = traffic.acknowledged.filter((one) => one.topic === topic && one.id !== undefined);
+  const target = handlerOfReplay(client, { topic, consumerGroup: repaired });
+  const bystander = handlerOfReplay(client, { topic, consumerGroup: other });
+  const producer = new Producer(client);
+  try {
+    const firsts = await target.gets(sent);
+    const firstTimes = new Map(target.deliveries.splice(0).map(({ id, bornWallMs }) => [id, bornWallMs]));
+    // On Kafka, a member begins to read resent messages a moment after it has joined its group.
+    await eventually('the group takes a replay', async () => {
+      const { code, stderr } = await user.replay(`${topic} --to-group ${repaired} ${keyOptions(sent)}`);
+      assert.ok(code === 0 || /No member of/.test(stderr), stderr);
+      return code === 0;
+    });
+    const byId = (messages: readonly SentMessage[]) => groupBy(messages, ({ id }) => id);
+    assert.deepEqual(byId(await target.gets(sent)), byId(firsts));
+    for (const { id, isResent, bornWallMs } of target.deliveries)
+      assert.deepEqual([isResent, bornWallMs], [true, firstTimes.get(id) ?? bornWallMs], id);
+    const later = await producer.sendBatch(
+      topic,
+      keysOf(sent).map((key) => ({ key, body: 'after the replay' })),
+    );
+    await bystander.gets(later.map(({ id }) => ({ topic, id, key: null, bodyBase64: '' })));
+    assert.ok(!bystander.deliveries.some(({ isResent }) => isResent));
+  } finally {
+    await Promise.all([target.close(), bystander.close(), producer.close()]);
+  }
 }

@@ -4,11 +4,19 @@ import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { CreateBucketCommand, PutObjectCommand, S3Client } from '@aws-sdk/client-s3';
+import {
+  CreateBucketCommand,
+  DeleteObjectCommand,
+  ListObjectVersionsCommand,
+  PutBucketVersioningCommand,
+  PutObjectCommand,
+  S3Client,
+} from '@aws-sdk/client-s3';
 import { eventually } from '../eventually.ts';
 import { freePort } from '../ports.ts';
 
 const BUCKET = 'messages';
+const PREFIX = 'old messages';
 const LOGIN = { accessKeyId: 'archiver', secretAccessKey: 'the-secret-of-the-archiver' };
 
 export const whyNoS3 = (): string | null =>
@@ -85,12 +93,29 @@ export async function startS3() {
   await eventually('S3 has the bucket', () => client.send(new CreateBucketCommand({ Bucket: BUCKET })));
   await takesWrites();
   return {
-    url: `s3://${BUCKET}/old messages`,
+    url: `s3://${BUCKET}/${PREFIX}`,
     environment: {
       AWS_ENDPOINT_URL: endpoint,
       AWS_ACCESS_KEY_ID: LOGIN.accessKeyId,
       AWS_SECRET_ACCESS_KEY: LOGIN.secretAccessKey,
       AWS_EC2_METADATA_DISABLED: 'true',
+    },
+    async enableVersioning(): Promise<void> {
+      const VersioningConfiguration = { Status: 'Enabled' } as const;
+      await client.send(new PutBucketVersioningCommand({ Bucket: BUCKET, VersioningConfiguration }));
+    },
+    /** Writes an object and deletes it, as release 0.5.0 did with each segment. */
+    async leaveOldVersion(path: string): Promise<void> {
+      const object = { Bucket: BUCKET, Key: `${PREFIX}/${path}` };
+      await client.send(new PutObjectCommand({ ...object, Body: 'an old version' }));
+      await client.send(new DeleteObjectCommand(object));
+    },
+    /** The keys of all noncurrent versions and delete markers. */
+    async oldVersions(): Promise<unknown[]> {
+      const { Versions = [], DeleteMarkers = [] } = await client.send(
+        new ListObjectVersionsCommand({ Bucket: BUCKET, Prefix: PREFIX }),
+      );
+      return [...Versions.filter(({ IsLatest }) => !IsLatest), ...DeleteMarkers].map(({ Key }) => Key);
     },
     freeze: () => gateway.child.kill('SIGSTOP'),
     kill: () => gateway.kill(),

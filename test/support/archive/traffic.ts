@@ -18,6 +18,8 @@ export type SentMessage = {
 
 export class ArchiveTraffic {
   readonly acknowledged: SentMessage[] = [];
+  /** When each message's send began and ended, by the message's id. */
+  readonly times = new Map<string, readonly [number, number]>();
   readonly topics: readonly string[];
   readonly #producer: Producer;
   readonly #sending: Promise<unknown>;
@@ -49,7 +51,9 @@ export class ArchiveTraffic {
     for (let number = 0; !this.#isOver; number += 1) {
       const body = randomBytes(16 + (number % 300));
       const fields = { key: `订单-${number % KEYS}`, properties: { number: String(number), Odd: '"\n' } };
+      const beganWallMs = Date.now();
       const { kind, id } = await this.#producer.send(topic, { ...fields, body });
+      this.times.set(id, [beganWallMs, Date.now()]);
       if (kind === 'acknowledged')
         this.acknowledged.push({ topic, id, ...fields, bodyBase64: body.toString('base64') });
       await sleep(SEND_EVERY_MS);

@@ -269,6 +269,8 @@ describe('a reading of RocketMQ', () => {
             backlog: 5,
             pending: 0,
             done: 4,
+            end: 9,
+            wasRead: true,
             offset: 4,
             fault: undefined,
             oldestAgeMs: 90_000,

@@ -9,13 +9,14 @@ import { sum } from '../../../core/primitives/lists.ts';
 import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
 import type { Counted, ResendOrder } from '../../../core/topics/messages/views.ts';
 import { EXTERNAL_LIMITS } from '../../port.ts';
+import type { ReplayedMessage } from '../../send-and-tail.ts';
 import type { AtPlace } from '../access.ts';
 import { changeSettings } from '../admin.ts';
 import { isKafkaError, orThrow } from '../client/kafka-client.ts';
 import { encodeLetter, type Original, originalOf } from '../client/letters.ts';
 import { causeOf } from '../client/library.ts';
 import { produce } from '../client/partitions.ts';
-import { bytesOf, resentGroup, resentTopic, SDK_CLIENT_ID } from '../client/records.ts';
+import { bytesOf, recordOf, resentGroup, resentTopic, SDK_CLIENT_ID } from '../client/records.ts';
 import { untilApplied } from '../closing/applied.ts';
 import { readGroups } from '../groups.ts';
 import { openLog } from '../topic-log.ts';
@@ -105,6 +106,30 @@ export async function resendMessage(
   if (!resendable.ok) return resendable;
   return writeCopies(at, consumerGroup, [original]).then(
     () => accepted({ count: 1 }),
+    (error: unknown) => refuseFailedWrite(error, 0),
+  );
+}
+
+export async function replayMessages(
+  at: AtPlace,
+  consumerGroup: string,
+  messages: readonly ReplayedMessage[],
+): Promise<Result<number[]>> {
+  const { topic } = at.place;
+  if (!at.facts.declaredGroups.includes(consumerGroup)) return refuseUndeclared(consumerGroup, topic);
+  const resendable = await checkResendable(at, consumerGroup);
+  if (!resendable.ok) return resendable;
+  // On an ordered topic, a member handles the messages of one queue in order. So all copies name the same queue.
+  const originals = messages.map(({ bornWallMs, key = null, ...message }) => ({
+    id: message.id,
+    topic,
+    queue: 0,
+    offset: null,
+    bornWallMs,
+    record: recordOf({ ...message, key }),
+  }));
+  return writeCopies(at, consumerGroup, originals).then(
+    () => accepted([...messages.keys()]),
     (error: unknown) => refuseFailedWrite(error, 0),
   );
 }

@@ -113,7 +113,7 @@ export async function retryTopicOf(at: AtSet, consumerGroup: string): Promise<Re
 /** Writes a copy of the message into `retryTopic`. Consumers receive it under the name of its original topic. */
 export async function sendAgain(
   { broker, place }: AtSet,
-  message: StoredMessage,
+  message: Pick<StoredMessage, 'properties' | 'sysFlag' | 'flag' | 'bornWallMs' | 'body'>,
   consumerGroup: string,
   retryTopic: string,
 ): Promise<Result<unknown>> {

@@ -3,6 +3,7 @@ import type { RouteAnswer } from '../../../contract/routes.ts';
 import { delayedKey, SCHEDULE_SCRIPT } from '../../../core/streams/delayed.ts';
 import { streamKey } from '../../../core/streams/keys.ts';
 import {
+  APPEND_HEX_SCRIPT,
   APPEND_SCRIPT,
   behindFence,
   ROUTE_TRUSTED_MS,
@@ -10,6 +11,7 @@ import {
 } from '../../../core/streams/queue-changes.ts';
 
 const FENCED_APPEND = behindFence(APPEND_SCRIPT);
+const FENCED_HEX_APPEND = behindFence(APPEND_HEX_SCRIPT);
 const FENCED_SCHEDULE = behindFence(SCHEDULE_SCRIPT);
 
 /**
@@ -25,18 +27,21 @@ type Write<Field> = {
   readonly fields: readonly Field[];
   readonly delayMs: number;
   readonly isFenced: boolean;
+  /** Only for a fenced write without a delay. */
+  readonly hasHexBody?: boolean;
 };
 
 export function writeCommand<Field>(
   { cluster, topic, revision }: RouteAnswer,
-  { queue, fields, delayMs, isFenced }: Write<Field>,
+  { queue, fields, delayMs, isFenced, hasHexBody }: Write<Field>,
 ): { readonly command: 'xadd' | 'eval'; readonly words: (string | Field)[] } {
   const stream = streamKey(cluster, topic, queue);
   if (!isFenced && delayMs <= 0) return { command: 'xadd', words: [stream, '*', ...fields] };
   const [key, values] =
     delayMs > 0 ? [delayedKey(cluster), [String(delayMs), stream, ...fields]] : [stream, fields];
   if (!isFenced) return { command: 'eval', words: [SCHEDULE_SCRIPT, '1', key, ...values] };
-  const script = delayMs > 0 ? FENCED_SCHEDULE : FENCED_APPEND;
+  const append = hasHexBody ? FENCED_HEX_APPEND : FENCED_APPEND;
+  const script = delayMs > 0 ? FENCED_SCHEDULE : append;
   const ofRoute = [revision.incarnation, String(revision.index)];
   return { command: 'eval', words: [script, '2', routeFenceKey(cluster, topic), key, ...ofRoute, ...values] };
 }

@@ -264,6 +264,22 @@ export class StreamSearch implements Searcher {
     return accepted(tails);
   }
 
+  /** Refuses a consumer group that would never fetch an entry that is meant for it. */
+  async checkReader(place: TopicPlace, consumerGroup: string): Promise<Result<null>> {
+    const opened = await this.#open(place);
+    if (!opened.ok) return opened;
+    const { reader, master } = opened.value;
+    const groups = master.session.hasKeys ? await reader.consumerGroups() : accepted<string[]>([]);
+    if (!groups.ok) return groups;
+    return groups.value.includes(consumerGroup)
+      ? accepted(null)
+      : refused(
+          'unknownConsumerGroup',
+          `No consumer group ${consumerGroup} reads topic ${place.topic} on ${place.group}.`,
+          { field: 'consumerGroup' },
+        );
+  }
+
   async resend(
     place: TopicPlace,
     { id, queue, position, consumerGroup }: ResendOrder,
@@ -281,16 +297,10 @@ export class StreamSearch implements Searcher {
     );
     if (!session.hasKeys || queue >= queues) return gone;
     const entry = await reader.entryAt(queue, position);
-    const groups = await reader.consumerGroups();
     if (!entry.ok) return entry;
-    if (!groups.ok) return groups;
     if (entry.value === null || textOf(entry.value, 'id') !== id) return gone;
-    if (!groups.value.includes(consumerGroup))
-      return refused(
-        'unknownConsumerGroup',
-        `No consumer group ${consumerGroup} reads topic ${place.topic} on ${place.group}.`,
-        { field: 'consumerGroup' },
-      );
+    const isReader = await this.checkReader(place, consumerGroup);
+    if (!isReader.ok) return isReader;
     const key = streamKey(place.cluster, place.topic, queue);
     const copied = await session.ask(
       script(COPY_SCRIPT, [key, key], [entry.value.entryId, consumerGroup]),

@@ -151,6 +151,7 @@ async function positionsOf(
       oldestAgeMs,
       readers,
       renewals,
+      wasRead: renewals > 0 || group.plainReaders !== null,
       ...counting,
     });
   }

@@ -116,6 +116,12 @@ export function flowViews(tracker: FlowTracker, ownership: () => Ownership, nowM
         history: tracker.history(name, nowMs()),
       };
     },
+    flowPositions: ({ cluster, consumerGroup, topics }) =>
+      topics.map((topic) => ({
+        topic,
+        positions: tracker.positions({ cluster, topic, consumerGroup }, nowMs()),
+        unsampledGroups: tracker.problems(topic).flatMap((one) => (one.cluster === cluster ? one.group : [])),
+      })),
     topicMeasures({ limit }) {
       const all = [...tracker.topics()].sort(busiestFirst);
       const shown = takeFairly(all, limit, (topic) => partyOfTopic(ownership(), topic));

@@ -147,7 +147,7 @@ function nextPosition(
   isPaused: boolean,
 ): PositionTrack {
   const { intervalMs } = step;
-  const { queue, backlog, oldestAgeMs, readers, offset, fault } = position;
+  const { queue, backlog, oldestAgeMs, readers, offset, fault, end, wasRead } = position;
   let done = position.done ?? written - backlog;
   let meter = before?.meter ?? NO_METER;
   let stalledMs = backlog === 0 || isPaused ? 0 : (before?.stalledMs ?? 0);
@@ -160,7 +160,7 @@ function nextPosition(
     stalledMs = isStalled ? stalledMs + intervalMs : 0;
   }
   const loss = nextLoss(before, position, position.done ?? written - backlog, step);
-  return { queue, backlog, oldestAgeMs, readers, offset, fault, loss, done, meter, stalledMs };
+  return { queue, backlog, oldestAgeMs, readers, offset, fault, end, wasRead, loss, done, meter, stalledMs };
 }
 
 /**

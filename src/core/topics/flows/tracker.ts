@@ -1,5 +1,6 @@
 /** Follows the readings of all masters. Every node has one, so a new leader knows the last hour. */
 
+import type { TopicPositions } from '../../../contract/flows.ts';
 import type { AlertFinding } from '../../alerts/board.ts';
 import type { IdcLoss } from '../../alerts/idc-losses.ts';
 import { takeFairly } from '../../primitives/fair-limits.ts';
@@ -18,6 +19,7 @@ import { withLostIdcs } from './lost-idcs.ts';
 import { type MasterTrack, nextMaster } from './master-track.ts';
 import { rateOf, sumOf } from './meter.ts';
 import { partyOfFlow, partyOfTopic } from './parties.ts';
+import { positionsOf } from './positions.ts';
 import type {
   FlowName,
   HistoryPoint,
@@ -68,6 +70,10 @@ export class FlowTracker {
 
   topics(): readonly JoinedTopic[] {
     return this.#topics;
+  }
+
+  positions(name: FlowName, nowMs: number): TopicPositions | null {
+    return positionsOf(this.#watched, name, nowMs);
   }
 
   history(name: FlowName, nowMs: number): HistoryPoint[] {

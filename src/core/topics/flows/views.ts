@@ -2,7 +2,12 @@
  * The queries about backlogs and rates that a node's listeners can send to the governance worker. `contract/flows.ts`
  * describes the fields.
  */
-import type { FlowAnswer, FlowDetailAnswer, TopicRateAnswer } from '../../../contract/flows.ts';
+import type {
+  FlowAnswer,
+  FlowDetailAnswer,
+  TopicPositions,
+  TopicRateAnswer,
+} from '../../../contract/flows.ts';
 import type { Reading } from '../readings.ts';
 
 export type Figures = Readonly<Omit<FlowDetail['idcs'][number], 'idc' | 'queues'>>;
@@ -48,6 +53,11 @@ export type FlowViews = {
   flowList(filter: FlowFilter & { readonly isLimitShared?: true }): Listed & { readonly flows: FlowRow[] };
   /** Returns the details of one flow, or null if no sample has shown this consumer group in this topic. */
   flowGet(name: FlowName): FlowDetail | null;
+  flowPositions(query: Omit<FlowName, 'topic'> & { readonly topics: readonly string[] }): {
+    readonly topic: string;
+    readonly positions: TopicPositions | null;
+    readonly unsampledGroups: string[];
+  }[];
   topicRateList(filter: FlowFilter): Listed & { readonly topics: TopicRate[] };
   topicMeasures(query: { readonly limit: number }): TopicMeasures;
 };

@@ -61,6 +61,9 @@ export type Counted = { readonly count: number };
 
 export type SendOrder = PermittedPlaces &
   BodyInputOf<'messageSend'> & { readonly by: string; readonly limitPerSecond: number | null };
+export type ReplayOrder = PermittedSubscription &
+  BodyInputOf<'messageReplay'> &
+  Pick<SendOrder, 'by' | 'limitPerSecond'>;
 export type Sent = AnswerOf<'messageSend'>;
 export type TopicTailQuery = PermittedPlaces & BodyInputOf<'messageTail'> & { readonly last: number };
 export type TailPage = AnswerOf<'messageTail'>;
@@ -70,6 +73,7 @@ export type MessageViews = {
   messageTail(query: TopicTailQuery): Promise<Result<TailPage>>;
   messageSearch(query: SearchQuery): Promise<Result<SearchPage>>;
   messageResend(order: ResendOrder & PermittedPlaces): Promise<Result<Counted>>;
+  messageReplay(order: ReplayOrder): Promise<Result<AnswerOf<'messageReplay'>>>;
   messageCancel(order: CancelOrder & PermittedPlaces): Promise<Result<Counted>>;
   deadLetterList(query: PermittedSubscription & DeadLetterQuery): Promise<Result<DeadLetterPage>>;
   deadLetterGet(query: PermittedSubscription & { readonly id: string }): Promise<Result<DeadLetter>>;

@@ -42,10 +42,14 @@ export type TakenRecord = {
   isLost(): boolean;
 };
 
+/** Gets offsets of a partition that hold no message: transaction markers, aborted records, and what compaction has removed. */
+export type OnOffsetsPassed = (partition: number, from: number, until: number) => void;
+
 type Listener = {
   onRecords(): void;
   onFailure(error: unknown, failures: number): void;
   onGap(message: string): void;
+  onPassed?: OnOffsetsPassed | undefined;
 };
 
 export class Fetcher {
@@ -170,6 +174,7 @@ export class Fetcher {
         if (isKafkaError(outcomes[at], 'OFFSET_OUT_OF_RANGE')) await this.#resetToOldest(cursor);
         else {
           const { records, next, isBehind } = orThrow(outcomes[at]);
+          this.#reportPassed(cursor, records, next);
           cursor.isBehind = isBehind;
           cursor.buffered = records.reverse();
           cursor.next = next === 0 ? cursor.next : next;
@@ -188,6 +193,16 @@ export class Fetcher {
     for (const cursor of cursors) cursor.isFetching = false;
     this.#listener.onRecords();
     this.refill();
+  }
+
+  #reportPassed({ place, next }: Cursor, records: readonly StoredRecord[], until: number): void {
+    const { onPassed } = this.#listener;
+    if (onPassed === undefined) return;
+    let expected = next ?? 0;
+    for (const offset of [...records.map((record) => record.offset), until]) {
+      if (offset > expected) onPassed(place.partition, expected, offset);
+      expected = offset + 1;
+    }
   }
 
   async #resetToOldest(cursor: Cursor): Promise<void> {

@@ -11,7 +11,7 @@ import { isLoginRefusal, type KafkaLibrary } from '../../../brokers/kafka/client
 import { pauseMs } from '../../../core/primitives/instant.ts';
 import { pause } from '../../limits.ts';
 import { EXTERNAL_LIMITS } from '../port.ts';
-import { Fetcher, type TakenRecord } from './fetcher.ts';
+import { Fetcher, type OnOffsetsPassed, type TakenRecord } from './fetcher.ts';
 import { KafkaMembership, needsRejoin } from './membership.ts';
 import { KAFKA_LIMITS } from './settings.ts';
 
@@ -45,6 +45,7 @@ export type ReaderListener = {
    */
   onFailure(error: unknown, isLasting: boolean): void;
   onGap(message: string): void;
+  onPassed?: OnOffsetsPassed | undefined;
   /** Resolves when the handlers that are running now have ended. */
   handlersEnded(): Promise<unknown>;
 };
@@ -149,6 +150,7 @@ export class GroupReader {
       onRecords: () => this.#listener.onRecords(),
       onFailure: (error, failures) => this.#report(error, failures),
       onGap: (message) => this.#listener.onGap(message),
+      onPassed: this.#listener.onPassed,
     });
     this.#fetcher.refill();
   }

@@ -6,9 +6,10 @@ import { type Original, originalOf } from '../../../brokers/kafka/client/letters
 import { causeOf, type KafkaLibrary, loadKafka } from '../../../brokers/kafka/client/library.ts';
 import { partsOf } from '../../../brokers/kafka/client/records.ts';
 import { accepted } from '../../../core/primitives/refusal.ts';
+import { POSITION } from '../../consuming/positions.ts';
 import type { ExternalOptions, Fetched, OpenSource, Source, SourcePlace, SourceReader } from '../port.ts';
 import { storeDeadLetter } from './dead-letter.ts';
-import type { TakenRecord } from './fetcher.ts';
+import type { OnOffsetsPassed, TakenRecord } from './fetcher.ts';
 import { GroupReader, type ReaderListener } from './group-reader.ts';
 import { ResentReader } from './resent-reader.ts';
 import { KAFKA_LIMITS, settingsOf } from './settings.ts';
@@ -50,7 +51,11 @@ class KafkaSource implements Source {
       this.#resentReader.start();
       this.#wake();
     };
-    this.#topicReader = new GroupReader(this.#client, place, { ...listener, onRecords });
+    const onPassed: OnOffsetsPassed | undefined =
+      place.onPassed &&
+      ((queue, offset, until) =>
+        place.onPassed?.(place.topic, { group: place.cluster.name, queue, offset }, until - offset));
+    this.#topicReader = new GroupReader(this.#client, place, { ...listener, onRecords, onPassed });
   }
 
   async fetch(count: number): Promise<Fetched[]> {
@@ -84,8 +89,13 @@ class KafkaSource implements Source {
       const fetched = this.#fetchedOf(taken, original);
       return { ...fetched, message: { ...fetched.message, isResent: true } };
     });
-    for (const taken of this.#topicReader.take(count - all.length))
-      all.push(this.#fetchedOf(taken, originalOf(this.#place.topic, taken.partition, taken.record)));
+    const { topic, cluster, onPassed } = this.#place;
+    for (const taken of this.#topicReader.take(count - all.length)) {
+      const { partition: queue, record } = taken;
+      const fetched = this.#fetchedOf(taken, originalOf(topic, queue, record));
+      const position = onPassed && { group: cluster.name, queue, offset: record.offset };
+      all.push(position ? { ...fetched, message: { ...fetched.message, [POSITION]: position } } : fetched);
+    }
     return all;
   }
 
