@@ -5,7 +5,7 @@ import { resolveBroker } from '../jars.ts';
 import { testRows } from '../row-tests.ts';
 import { DAMAGED_MASTER, FAULTY_SLAVE, ON_THREE_BROKERS, RETURNING_SLAVE } from './losses/comparisons.ts';
 import { EPOCH_FILES, LOST_EPOCHS } from './losses/epoch-files.ts';
-import { FULL_DISK } from './losses/full-disk.ts';
+import { FULL_DISKS } from './losses/full-disk.ts';
 import { POSITIONS, PROMPT_EXPIRY } from './losses/positions.ts';
 import {
   BLOCKED_SUCCESSOR,
@@ -69,7 +69,7 @@ testRows(
     ...rowsOn(quietThree, ON_THREE_BROKERS),
     ...rowsOn(oldestPair, [PROMOTED_IN_PADDING]),
     ...rowsOn(pairWithIdleSuccessor, [...RE_ELECTED_MASTER, ...POSITIONS]),
-    ...rowsOn(pairWithOldFaults, [...EPOCH_FILES, DELAYS_AT_STOP, FULL_DISK]),
+    ...rowsOn(pairWithOldFaults, [...EPOCH_FILES, DELAYS_AT_STOP, ...FULL_DISKS]),
   ],
   ({ name }) => (ALWAYS_RUN.includes(name) ? {} : long('rocketmq')),
 );

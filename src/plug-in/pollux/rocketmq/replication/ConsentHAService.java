@@ -312,11 +312,10 @@ final class ConsentHAService extends AutoSwitchHAService {
     if (current != null) current.commit(broker.getReplicasManager().getSyncStateSet());
   }
 
-  /** If this set has one member, the store shows its whole log to consumers. So it includes the joining slaves. */
   @Override
   public Set<Long> getLocalSyncStateSet() {
     MasterEpoch current = epoch;
-    return current == null ? Collections.emptySet() : current.membership.awaited();
+    return current == null ? Collections.emptySet() : current.localSyncStateSet();
   }
 
   /** Without an epoch the broker is being promoted, and its whole log becomes valid. */

@@ -191,7 +191,7 @@ final class ControllerLink {
     if (answering.isEmpty()) return;
     // The two forms alternate. A node refuses a joining slave whose heartbeats it misses, which must not hold up a drop.
     // And a policy that blocks allows the drop of the last remote member only together with its replacement.
-    Membership.Proposal proposal = epoch.membership.propose(failures % 2 == 1);
+    Membership.Proposal proposal = epoch.propose(failures % 2 == 1);
     if (proposal == null) return;
     Node node = answering.get(failures % answering.size());
     nextProposalAtMs = Long.MAX_VALUE;

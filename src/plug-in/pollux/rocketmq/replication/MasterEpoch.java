@@ -1,6 +1,8 @@
 package pollux.rocketmq.replication;
 
+import java.util.Collections;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.TimeUnit;
@@ -18,7 +20,7 @@ final class MasterEpoch {
   /** Consumers' requests can wait this long for a node to say whether the epoch is unclean. */
   private static final long NODES_ANSWER_WITHIN_MS = 2_000;
   private static final String HOLE_IN_LOG = "pollux: a write to the commit log has failed, probably because the disk is full. "
-      + "This master confirms no further message. Make room on the disk, and restart the broker.";
+      + "This master confirms no further message. Stop the broker, make room on the disk, and start it again.";
 
   final int number;
   /** The end of the log when the epoch began. */
@@ -61,6 +63,28 @@ final class MasterEpoch {
     if (!membership.commit(set.getSyncStateSet(), set.getSyncStateSetEpoch(), monotonicMs())) return;
     answerSends();
     Installation.LOG.info("pollux: in master epoch {}, the controller has committed {}.", number, set);
+  }
+
+  /** Whether a write to the log has failed. This master then confirms no further message. */
+  boolean hasHole() {
+    return writeCheck.findsHole();
+  }
+
+  /**
+   * Returns the change of the sync state set to propose, or null. A hole in the log breaks the slaves' connections. But the slaves
+   * have everything that was confirmed, so they stay members, and can replace this master.
+   */
+  Membership.Proposal propose(boolean dropsFirst) {
+    return hasHole() ? null : membership.propose(dropsFirst);
+  }
+
+  /**
+   * If this set has one member, the store shows its whole log to consumers, and reports it to the nodes as confirmed. So the set
+   * includes the joining slaves, and is empty if the log has a hole.
+   */
+  Set<Long> localSyncStateSet() {
+    Set<Long> awaited = membership.awaited();
+    return awaited.size() == 1 && hasHole() ? Collections.emptySet() : awaited;
   }
 
   void await(GroupCommitRequest send) {

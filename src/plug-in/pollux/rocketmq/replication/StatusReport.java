@@ -38,20 +38,22 @@ final class StatusReport {
     heartbeat.addExtField("polluxRevision", REVISION);
     if (untestedRelease != null) heartbeat.addExtField("polluxUntestedRelease", untestedRelease);
     addFault(heartbeat);
-    roundConfirmOffset(heartbeat);
+    correctOffsets(heartbeat);
     Following following = replication.following();
     if (following != null) following.offsets.ageMs().ifPresent(ms -> heartbeat.addExtField("polluxOffsetsAgeMs", String.valueOf(ms)));
     readCheck.unreadableMs(replication.masterEpoch()).ifPresent(ms -> heartbeat.addExtField("polluxUnreadableMs", String.valueOf(ms)));
   }
 
-  /**
-   * The nodes elect no broker whose log ends before the master's confirm offset. That offset can lie inside a large message,
-   * which a slave that has lost its master removes as incomplete.
-   */
-  private void roundConfirmOffset(RemotingCommand heartbeat) {
-    if (replication.masterEpoch() == null || !(heartbeat.readCustomHeader() instanceof BrokerHeartbeatRequestHeader)) return;
+  private void correctOffsets(RemotingCommand heartbeat) {
+    MasterEpoch epoch = replication.masterEpoch();
+    if (epoch == null || !(heartbeat.readCustomHeader() instanceof BrokerHeartbeatRequestHeader)) return;
     BrokerHeartbeatRequestHeader header = (BrokerHeartbeatRequestHeader) heartbeat.readCustomHeader();
-    if (header.getConfirmOffset() != null) header.setConfirmOffset(store.startOfRecordAt(header.getConfirmOffset()));
+    if (header.getConfirmOffset() == null) return;
+    // The nodes elect no broker whose log ends before the master's confirm offset. That offset can lie inside a large message,
+    // which a slave that has lost its master removes as incomplete.
+    header.setConfirmOffset(store.startOfRecordAt(header.getConfirmOffset()));
+    // The nodes drop a member that stays behind its master's log. But no slave can copy a hole, and the slaves are needed to take over.
+    if (epoch.hasHole()) header.setMaxOffset(header.getConfirmOffset());
   }
 
   private void addFault(RemotingCommand command) {

@@ -24,7 +24,7 @@ public final class WriteCheck {
   public synchronized long writtenUpTo(long offset) {
     while (!hasHole && checkedUpTo < offset) {
       long start = Math.max(checkedUpTo, log.start());
-      long end = log.endOfWrittenRecordAt(start);
+      long end = endOfRecordAt(start);
       // With transientStorePoolEnable, the newest records are not in the file yet, and a failed write throws at once.
       if (end == LogReader.MISSING) return offset;
       hasHole = end == LogReader.UNWRITTEN;
@@ -32,5 +32,20 @@ public final class WriteCheck {
       if (hasHole) onHole.run();
     }
     return hasHole ? Math.min(offset, checkedUpTo) : offset;
+  }
+
+  /** On some file systems, the read of a page that the disk has not taken faults too. */
+  private long endOfRecordAt(long start) {
+    try {
+      return log.endOfWrittenRecordAt(start);
+    } catch (InternalError fault) {
+      return LogReader.UNWRITTEN;
+    }
+  }
+
+  /** Checks the log up to its present end. */
+  public boolean findsHole() {
+    long end = log.end();
+    return writtenUpTo(end) < end;
   }
 }

@@ -2,21 +2,19 @@
 import { cpSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { mountSmallDisk } from '../../../../support/disk-fault.ts';
+import { eventually } from '../../../../support/eventually.ts';
 import type { Broker } from '../../broker.ts';
 import { type Batch, send } from './requests.ts';
-import type { Stage, StagedRow } from './stage.ts';
+import { SET, type Stage, type StagedRow } from './stage.ts';
 
 const DISK_MEGABYTES = 256;
-const TOPIC = 'full-disk';
+/** Longer than this ground's `haHousekeepingInterval`, after which a master gives a silent slave up. */
+const REACTION_MS = 5_000;
 /** Only compiled code goes on after a failed write, so the broker has to be warm. */
-const EARLIER: Batch = { topic: TOPIC, name: 'earlier', count: 600 };
+const earlierBatch = (topic: string): Batch => ({ topic, name: 'earlier', count: 600 });
 /** Each of these messages needs a new page of the log. */
-const LATER: readonly Batch[] = Array.from({ length: 12 }, (_, n) => ({
-  topic: TOPIC,
-  name: `later-${n}`,
-  count: 1,
-  bodyBytes: 5_000,
-}));
+const laterBatches = (topic: string): Batch[] =>
+  Array.from({ length: 12 }, (_, n) => ({ topic, name: `later-${n}`, count: 1, bodyBytes: 5_000 }));
 
 /** Gives a stopped broker an empty disk with its identity. Returns the function that gives it its former store back. */
 async function useSmallDisk({ storeDirectory }: Broker): Promise<() => Promise<void>> {
@@ -32,39 +30,60 @@ async function useSmallDisk({ storeDirectory }: Broker): Promise<() => Promise<v
   };
 }
 
-/** Returns the batches that the master has acknowledged while its disk was full. */
-async function sendToFullDisk(master: Broker): Promise<Batch[]> {
+/** Waits until the master has had time to notice its slave, and has then sent a heartbeat. A read of the hole can also crash it. */
+async function awaitReaction(stage: Stage): Promise<void> {
+  const noticedMs = performance.now() + REACTION_MS;
+  await eventually('the master sends a heartbeat', async () => {
+    if (!stage.second.isRunning()) return true;
+    const askedMs = performance.now();
+    const heartbeat = (await stage.detail()).brokers.find(({ role }) => role === 'master')?.heartbeat;
+    return heartbeat != null && askedMs - heartbeat.ageMs > noticedMs;
+  });
+}
+
+/** Fills the master's disk, and kills it after some sends. Returns the sends that it has acknowledged, and whether its slave is still a member. */
+async function sendToFullDisk(stage: Stage, topic: string) {
+  const { second: master, ground, findings } = stage;
+  await send(master, earlierBatch(topic));
   const filler = join(master.storeDirectory, 'filler');
   try {
     writeFileSync(filler, Buffer.alloc(DISK_MEGABYTES * 2 ** 20));
   } catch {
     // That write ends when the disk has no block left.
   }
-  const outcomes = await Promise.allSettled(LATER.map((batch) => send(master, batch)));
+  const batches = laterBatches(topic);
+  const outcomes = await Promise.allSettled(batches.map((batch) => send(master, batch)));
+  await awaitReaction(stage);
+  const { inSync, ids } = await ground.state(SET);
   await master.kill();
   rmSync(filler);
-  return LATER.filter((_, at) => outcomes[at]?.status === 'fulfilled');
+  const acknowledged = batches.filter((_, at) => outcomes[at]?.status === 'fulfilled');
+  findings.figure('acknowledged with a full disk:', `${acknowledged.length} of ${batches.length}`);
+  return { acknowledged, keepsSlave: inSync.some((id) => id === ids.get(stage.first.address)) };
 }
 
-async function fillMastersDisk(stage: Stage): Promise<void> {
+async function expectNoLoss(stage: Stage, master: Broker, topic: string, acknowledged: readonly Batch[]) {
+  await stage.awaitElected(master);
+  await stage.awaitWrites(master);
+  const handler = await stage.startHandler({ topic });
+  await handler.readToEnd(master);
+  await handler.awaitAll(earlierBatch(topic));
+  handler.expectAll(earlierBatch(topic), 'messages from before the disk was full');
+  for (const batch of acknowledged) handler.expectAll(batch, 'messages that a full disk has not taken');
+  const { alerts } = await stage.detail();
+  const reportsLoss = alerts.some(({ name }) => name === 'electionLostMessages');
+  stage.findings.expect(!reportsLoss, 'the tier reports a loss of messages');
+}
+
+/** Runs `work` while the second broker has a small disk, and is in the sync state set. */
+async function withSmallDisk(stage: Stage, topic: string, work: () => Promise<void>): Promise<void> {
   const { second } = stage;
   await second.kill();
   const restoreDisk = await useSmallDisk(second);
   try {
     await stage.repair();
-    await stage.createTopic(TOPIC);
-    await stage.failOver();
-    await send(second, EARLIER);
-    const acknowledged = await sendToFullDisk(second);
-    stage.findings.figure('acknowledged with a full disk:', `${acknowledged.length} of ${LATER.length}`);
-    await second.start();
-    await stage.awaitElected(second);
-    await stage.awaitWrites(second);
-    const handler = await stage.startHandler({ topic: TOPIC });
-    await handler.readToEnd(second);
-    await handler.awaitAll(EARLIER);
-    handler.expectAll(EARLIER, 'messages from before the disk was full');
-    for (const batch of acknowledged) handler.expectAll(batch, 'messages that a full disk has not taken');
+    await stage.createTopic(topic);
+    await work();
     await stage.repair();
   } finally {
     await second.kill();
@@ -72,8 +91,36 @@ async function fillMastersDisk(stage: Stage): Promise<void> {
   }
 }
 
-export const FULL_DISK: StagedRow = {
-  name: 'master-with-full-disk',
-  what: 'a master without slaves acknowledges no message that its full disk has not taken',
-  run: fillMastersDisk,
-};
+function fillDiskBesideSlave(stage: Stage): Promise<void> {
+  const topic = 'full-disk-beside-slave';
+  return withSmallDisk(stage, topic, async () => {
+    await stage.elect(stage.second);
+    await stage.awaitMembers(2);
+    const { acknowledged, keepsSlave } = await sendToFullDisk(stage, topic);
+    stage.findings.expect(keepsSlave, 'the master has dropped the slave that could replace it');
+    if (keepsSlave) await expectNoLoss(stage, stage.first, topic, acknowledged);
+  });
+}
+
+function fillLoneMastersDisk(stage: Stage): Promise<void> {
+  const topic = 'full-disk';
+  return withSmallDisk(stage, topic, async () => {
+    await stage.failOver();
+    const { acknowledged } = await sendToFullDisk(stage, topic);
+    await stage.second.start();
+    await expectNoLoss(stage, stage.second, topic, acknowledged);
+  });
+}
+
+export const FULL_DISKS: readonly StagedRow[] = [
+  {
+    name: 'master-with-full-disk-and-slave',
+    what: 'a master whose disk is full keeps its slave in the sync state set, and that slave replaces it',
+    run: fillDiskBesideSlave,
+  },
+  {
+    name: 'master-with-full-disk',
+    what: 'a master without slaves neither acknowledges nor reports a message that its full disk has not taken',
+    run: fillLoneMastersDisk,
+  },
+];
