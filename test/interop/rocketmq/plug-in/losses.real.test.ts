@@ -19,6 +19,7 @@ import { QUICK_REDELIVERY, rowsOn, setPlan } from './losses/stage.ts';
 import {
   PROMOTED_IN_PADDING,
   RECREATED_TOPIC,
+  REPLACED_IN_PADDING,
   TRUNCATED_TAIL,
   UNCOPIED_TOPICS,
 } from './losses/stale-files.ts';
@@ -58,6 +59,7 @@ const ALWAYS_RUN = [
   UNCOPIED_TOPICS,
   TRUNCATED_TAIL,
   PROMOTED_IN_PADDING,
+  REPLACED_IN_PADDING,
   LOST_EPOCHS,
   ...FAULTY_SLAVE,
 ].map(({ name }) => name);
@@ -66,7 +68,7 @@ testRows(
   [
     ...rowsOn(redeliveringPair, [BLOCKED_SUCCESSOR, UNCONFIRMED_RETRIES, RECREATED_TOPIC, UNCOPIED_TOPICS]),
     ...rowsOn(quietPair, [TRUNCATED_TAIL, LOST_EPOCHS, ...FAULTY_SLAVE, RETURNING_SLAVE, DAMAGED_MASTER]),
-    ...rowsOn(quietThree, ON_THREE_BROKERS),
+    ...rowsOn(quietThree, [REPLACED_IN_PADDING, ...ON_THREE_BROKERS]),
     ...rowsOn(oldestPair, [PROMOTED_IN_PADDING]),
     ...rowsOn(pairWithIdleSuccessor, [...RE_ELECTED_MASTER, ...POSITIONS]),
     ...rowsOn(pairWithOldFaults, [...EPOCH_FILES, DELAYS_AT_STOP, ...FULL_DISKS]),

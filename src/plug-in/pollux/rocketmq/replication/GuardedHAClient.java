@@ -78,6 +78,8 @@ final class GuardedHAClient extends AutoSwitchHAClient {
     Runnable repair = dueRepair.getAndSet(null);
     if (repair != null) repair.run();
     store.tail.removeIncompleteRecord();
+    // The handshake's truncation parses the log from the confirm offset. If that fails, RocketMQ leaves its dispatcher stopped.
+    store.tail.holdDispatcher();
     logEndBeforeHandshake = store.log.end();
     return !isStopped() && super.connectMaster();
   }

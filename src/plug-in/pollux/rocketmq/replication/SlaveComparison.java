@@ -34,6 +34,9 @@ final class SlaveComparison extends SlaveLoop {
   private static final long QUEUE_ATTEMPT_PAUSE_MS = 300;
   /** The dispatcher may be in the middle of a message when it is held. */
   private static final long DISPATCHER_RESTS_AFTER_MS = 200;
+  /** A dispatcher that takes this long for one message counts as stopped. */
+  private static final long DISPATCH_WITHIN_MS = 10_000;
+  private static final long DISPATCH_POLL_MS = 5;
 
   private final ComparisonClient master;
   private final BrokerStore store;
@@ -96,6 +99,15 @@ final class SlaveComparison extends SlaveLoop {
       dueAtOffset = neededOffset;
       return PERIOD_MS;
     }
+    // The queues are compared only as far as they were built, so those of a stopped dispatcher would pass.
+    long dispatcherAt = store.dispatchedUpTo();
+    if (isDispatcherStoppedAt(dispatcherAt)) {
+      announce(connection, begun, OwnFault.QUEUES_DIFFER, OwnFault.NO_OFFSET, "it has stopped building its queues at offset " + dispatcherAt);
+      // A truncation starts a new dispatcher.
+      repairFault(announcementMs(begun), () -> client.truncate(dispatcherAt));
+      return SHORT_PERIOD_MS;
+    }
+
     long outlinedAt = store.dispatchedUpTo();
     List<QueueOutline> queues = findQueueDifferences(outlinedAt);
     if (!queues.isEmpty() && queues.stream().allMatch(this::lacksOnlyExpiredEntries)) {
@@ -133,6 +145,15 @@ final class SlaveComparison extends SlaveLoop {
       found = master.compareLogBefore(first.recordStart);
     }
     return first;
+  }
+
+  private boolean isDispatcherStoppedAt(long offset) {
+    long deadlineMs = MasterEpoch.monotonicMs() + DISPATCH_WITHIN_MS;
+    while (store.awaitsDispatchAt(offset)) {
+      if (isStopped() || MasterEpoch.monotonicMs() >= deadlineMs) return true;
+      pause(DISPATCH_POLL_MS);
+    }
+    return false;
   }
 
   private List<QueueOutline> findQueueDifferences(long outlinedAt) throws Exception {

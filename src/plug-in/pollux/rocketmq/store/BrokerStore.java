@@ -36,6 +36,12 @@ public final class BrokerStore {
     return store.getReputFromOffset();
   }
 
+  /** Whether the dispatcher is at this offset, although a whole and confirmed record begins there. */
+  public boolean awaitsDispatchAt(long offset) {
+    long recordEnd = log.endOfRecordAt(offset);
+    return recordEnd >= 0 && recordEnd <= store.getConfirmOffset() && dispatchedUpTo() == offset;
+  }
+
   /** The start of the record that contains this confirmed offset. The search begins at the dispatcher, and gives up if that is far behind. */
   public long startOfRecordAt(long confirmOffset) {
     long start = dispatchedUpTo();

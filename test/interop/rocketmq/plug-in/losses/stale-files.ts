@@ -1,4 +1,5 @@
 /** A slave has every offset of its master's log, but its files hide messages or hold others. */
+import { must } from '../../../../../src/core/primitives/assert.ts';
 import { eventually } from '../../../../support/eventually.ts';
 import { BROKER_PORT } from '../../broker.ts';
 import { CLUSTER } from '../../ground.ts';
@@ -140,6 +141,46 @@ async function promotedInPadding(stage: Stage): Promise<void> {
   await stage.repair();
 }
 
+/** This row comes first on its ground, where the second broker is in the master's IDC and the log is in its first file. */
+async function replacedInPadding(stage: Stage): Promise<void> {
+  const { first, second, ground } = stage;
+  const remote = ground.brokers.find((broker) => broker !== first && broker !== second);
+  const slow = must(remote, 'the set has three brokers');
+  const topic = 'after-padding';
+  const later = { topic, name: 'later', count: 20 };
+  await stage.createTopic(topic);
+  await send(first, { topic, name: 'early', count: 10, bodyBytes: 10_000 });
+  await stage.onShortage('block');
+  const paddingStart = (await reportOf(slow)).logEnd;
+  await ground.sites.narrow(slow.name, NARROW_KILOBITS);
+  // The master's confirm offset follows the slow slave into the padding before this message.
+  await sendUnconfirmed(first, {
+    topic: SET,
+    name: 'large',
+    count: 1,
+    bodyBytes: LOG_FILE_BYTES - paddingStart,
+  });
+  await ground.sites.cut(first.name, [second.name, slow.name]);
+  const { logEnd } = await reportOf(slow);
+  if (logEnd <= paddingStart || logEnd >= LOG_FILE_BYTES)
+    throw new Error('the slow slave is not in the padding');
+  await sendUnconfirmed(first, { topic, name: 'truncated', count: 1 });
+  await stage.isolateFirst();
+  await stage.awaitElected(second);
+  await stage.repair();
+
+  await stage.elect(first);
+  await ground.whole();
+  await stage.awaitWrites(first);
+  await send(first, later);
+  const handler = await stage.startHandler({ topic });
+  await handler.readToEnd(first);
+  handler.expectAll(
+    later,
+    'messages of a master that has truncated its log behind a confirmed part of a padding',
+  );
+}
+
 export const RECREATED_TOPIC: StagedRow = {
   name: 'loss-in-recreated-topic',
   what: 'a successor delivers the new messages of a topic that was deleted and created again, and no deleted one',
@@ -162,4 +203,10 @@ export const PROMOTED_IN_PADDING: StagedRow = {
   name: 'loss-in-padding',
   what: "on 5.1.4, a slave that is promoted inside a file's padding delivers its new messages",
   run: promotedInPadding,
+};
+
+export const REPLACED_IN_PADDING: StagedRow = {
+  name: 'master-replaced-in-padding',
+  what: "a master that is replaced while its confirm offset lies inside a file's padding can be the master again",
+  run: replacedInPadding,
 };
