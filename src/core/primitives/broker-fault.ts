@@ -4,5 +4,8 @@
  */
 export type BrokerFault = { readonly kind: string; readonly detail: string };
 
+/** A slave with this fault has stopped replicating. A master with it has failed to write, and confirms nothing until it restarts. */
+export const DISK_FULL = 'diskFull';
+
 export const faultText = ({ kind, detail }: BrokerFault): string =>
   detail === '' ? kind : `${kind} (${detail})`;

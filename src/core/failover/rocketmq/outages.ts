@@ -6,6 +6,7 @@
 
 import { type Alert, type AlertFinding, isCritical, isNamed } from '../../alerts/board.ts';
 import { aboutBrokerSet } from '../../alerts/subject.ts';
+import { DISK_FULL } from '../../primitives/broker-fault.ts';
 import { commandLine, shellWord } from '../../primitives/command-line.ts';
 import {
   type GroupKey,
@@ -25,6 +26,7 @@ import { isClosedSet } from './closed-sets.ts';
 import { SAME_HEARTBEAT_MS } from './confirmation-lag.ts';
 import { lateMembers, masterHeartbeatOf } from './confirmed-offset.ts';
 import { hasTakenMasterRole } from './master-role.ts';
+import { heardFaultOf } from './objections.ts';
 import { acceptLoss } from './records.ts';
 import { refusalText } from './route-alerts.ts';
 import type { SetContext } from './set-context.ts';
@@ -237,6 +239,8 @@ export class SetOutages {
       return `no node hears master ${master.id}, and no successor has been elected. Start that broker or repair its network, or choose another with ${elect}.`;
     if (watch.confirmation === null && sets.run(set, now).tellings.get(master.id)?.done === false)
       return `broker ${master.id} was elected, but has not taken the role of master. Read its log, and restart it. ${acceptLoss(set)}`;
+    if (heardFaultOf(sets, set, master)?.kind === DISK_FULL)
+      return `master ${master.id} (${master.address}) has failed to write to its log, probably because its disk is full, and confirms no further message. Stop it, so that a slave takes over. Then free space on its disk, and start it.`;
     if (writeRefusalOf(set) !== null) return refusalText(set, master);
     return this.#waitsForSlaves(set, master, watch) || this.#confirmsLate(set, watch, now)
       ? `master ${master.id} stores messages that its slaves do not confirm in time. Check the slaves, and their link to its replication port; ${commandLine('broker-set show', [set.name])} shows their offsets.`

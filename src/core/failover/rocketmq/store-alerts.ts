@@ -2,7 +2,7 @@
 
 import { isCritical } from '../../alerts/board.ts';
 import { aboutBrokerSet } from '../../alerts/subject.ts';
-import { faultText } from '../../primitives/broker-fault.ts';
+import { DISK_FULL, faultText } from '../../primitives/broker-fault.ts';
 import { commandLine } from '../../primitives/command-line.ts';
 import { brokersText } from '../../primitives/figure-text.ts';
 import type { Instant } from '../../primitives/instant.ts';
@@ -28,10 +28,11 @@ const STALE_OFFSETS = { ageMs: 20_000, raiseMs: 10_000, clearMs: 60_000 } as con
 const JOINS_WITHIN_MS = 60_000;
 
 const LOG_DAMAGED = 'logDamaged';
-const DISK_FULL = 'diskFull';
 /** The faults that a slave repairs by itself, by copying from its master again. A former master may have a damaged log. */
 const DIVERGENCES: readonly string[] = ['logDiffers', 'queuesDiffer', LOG_DAMAGED];
 
+/** On a master, these faults raise `messagesUnreadable` and `takesNoWrites`. */
+const PAGED_ON_MASTER: readonly string[] = [LOG_DAMAGED, DISK_FULL];
 const EMPTY_THE_STORE =
   "Stop it, move everything but brokerIdentity out of its store directory, and start it. It then copies the master's log, and rejoins by itself. Under ACL 2.0, give it the master's users again with mqadmin copyUser and copyAcl.";
 
@@ -86,7 +87,7 @@ const brokerDiverged = (sets: SetContext, set: BrokerSet, now: Instant): string 
 
 function reportedUnfitness(sets: SetContext, set: BrokerSet, now: Instant): string | null {
   const found = faultsOf(sets, set, now).filter(({ kind, isMaster }) =>
-    isMaster ? kind !== LOG_DAMAGED : !DIVERGENCES.includes(kind),
+    isMaster ? !PAGED_ON_MASTER.includes(kind) : !DIVERGENCES.includes(kind),
   );
   if (found.length === 0) return null;
   const nextStep = found.every(({ kind }) => kind === DISK_FULL)

@@ -85,6 +85,17 @@ test('a set whose last member has a fault pages with that fault, and only --unsa
   assert.deepEqual([world.lastElection.loss, world.lastElection.predictedLossBytes], ['unknown', null]);
 });
 
+test('a master that has failed to write to its log pages, and is replaced without loss once it is stopped', () => {
+  const world = runningSet(PLUG_IN);
+  world.broker(1).fault = { kind: 'diskFull', detail: '' };
+  world.until(() => world.alertOf('takesNoWrites') !== undefined, 'paged', 15_000);
+  assert.match(world.alertOf('takesNoWrites') ?? '', /master 1 .* its disk is full.* Stop it/);
+  assert.equal(world.alertOf('brokerUnfit'), undefined);
+  world.kill(1);
+  world.until(() => world.set.master !== null && world.set.master !== 1, 'elected', 15_000);
+  assert.equal(lossStepOf(world.lastElection.steps), undefined);
+});
+
 test('a broker with a fault cannot join, whatever its master proposes', () => {
   const world = runningSet(PLUG_IN);
   damageLog(world.broker(2));

@@ -20,6 +20,7 @@ import {
   PROMOTED_IN_PADDING,
   RECREATED_TOPIC,
   REPLACED_IN_PADDING,
+  REPLACED_WITH_HOLE,
   TRUNCATED_TAIL,
   UNCOPIED_TOPICS,
 } from './losses/stale-files.ts';
@@ -67,7 +68,14 @@ const ALWAYS_RUN = [
 testRows(
   [
     ...rowsOn(redeliveringPair, [BLOCKED_SUCCESSOR, UNCONFIRMED_RETRIES, RECREATED_TOPIC, UNCOPIED_TOPICS]),
-    ...rowsOn(quietPair, [TRUNCATED_TAIL, LOST_EPOCHS, ...FAULTY_SLAVE, RETURNING_SLAVE, DAMAGED_MASTER]),
+    ...rowsOn(quietPair, [
+      TRUNCATED_TAIL,
+      LOST_EPOCHS,
+      ...FAULTY_SLAVE,
+      RETURNING_SLAVE,
+      REPLACED_WITH_HOLE,
+      DAMAGED_MASTER,
+    ]),
     ...rowsOn(quietThree, [REPLACED_IN_PADDING, ...ON_THREE_BROKERS]),
     ...rowsOn(oldestPair, [PROMOTED_IN_PADDING]),
     ...rowsOn(pairWithIdleSuccessor, [...RE_ELECTED_MASTER, ...POSITIONS]),

@@ -13,6 +13,7 @@ import org.apache.rocketmq.store.ha.HAConnection;
 import org.apache.rocketmq.store.ha.HAConnectionState;
 import org.apache.rocketmq.store.ha.autoswitch.AutoSwitchHAService;
 import pollux.rocketmq.store.BrokerStore;
+import pollux.rocketmq.store.WriteCheck;
 
 /**
  * RocketMQ's HA service, with {@link Membership} in place of its own sync state set. RocketMQ still transfers and
@@ -26,6 +27,8 @@ final class ConsentHAService extends AutoSwitchHAService {
   private static final int ADMITS_SEND = Integer.MAX_VALUE;
   /** A promotion waits this long for RocksDB to write the last entries of the consume queues. */
   private static final long QUEUED_WITHIN_MS = 5_000;
+  private static final String HOLE_IN_LOG = "pollux: a write to the commit log has failed, probably because the disk is full. "
+      + "This master confirms no further message. Stop the broker, make room on the disk, and start it again.";
   private static final String NOT_ERASED = "pollux: the incomplete last message of the log could not be erased.";
 
   final MasterAddress masterAddress = new MasterAddress();
@@ -98,7 +101,7 @@ final class ConsentHAService extends AutoSwitchHAService {
     // RocketMQ truncates an incomplete last message only if the confirm offset lies beyond the dispatched messages.
     // The old master lowers that offset with each transfer, so replication has to stop before the offset is set.
     stopReplicating();
-    removeIncompleteRecord();
+    removeInvalidTail();
     defaultMessageStore.setConfirmOffset(defaultMessageStore.getMaxPhyOffset());
     isBeingPromoted = true;
     try {
@@ -115,10 +118,12 @@ final class ConsentHAService extends AutoSwitchHAService {
     return true;
   }
 
-  /** RocketMQ would remove that record too, but only after its dispatcher has waited 5 s for the rest of it. */
-  private void removeIncompleteRecord() {
+  /** RocketMQ would remove an incomplete record too, but only after its dispatcher has waited 5 s for the rest of it. */
+  private void removeInvalidTail() {
     try {
-      brokerStore.tail.removeIncompleteRecord();
+      if (client != null) client.finishTruncation();
+      brokerStore.tail.removeInvalidTail();
+      epochFile.truncateSuffixByOffset(brokerStore.log.end());
     } catch (IOException failure) {
       Installation.LOG.error(NOT_ERASED, failure);
     }
@@ -127,6 +132,9 @@ final class ConsentHAService extends AutoSwitchHAService {
   /** RocketMQ calls this method before it records a new master's epoch, and before a slave connects. */
   @Override
   public long truncateInvalidMsg() {
+    // Every truncation parses the log from the confirm offset, which can lie inside a record. With this call, RocketMQ also leaves
+    // a slave's incomplete record to the client.
+    if (!isBeingPromoted) brokerStore.tail.holdDispatcher();
     long formerEnd = brokerStore.log.end();
     long truncatedAt = super.truncateInvalidMsg();
     try {
@@ -169,7 +177,9 @@ final class ConsentHAService extends AutoSwitchHAService {
 
   private void begin(int masterEpoch) {
     if (epoch != null) epoch.end();
-    MasterEpoch next = new MasterEpoch(masterEpoch, getLocalBrokerId(), defaultMessageStore, brokerStore.log, this::lacksMembers);
+    // A master that is elected again keeps its log, and so any hole in it.
+    WriteCheck writeCheck = epoch == null ? new WriteCheck(brokerStore.log, () -> Installation.LOG.error(HOLE_IN_LOG)) : epoch.writeCheck;
+    MasterEpoch next = new MasterEpoch(masterEpoch, getLocalBrokerId(), defaultMessageStore, writeCheck, this::lacksMembers);
     next.commit(broker.getReplicasManager().getSyncStateSet());
     epoch = next;
     gate.open();

@@ -73,13 +73,13 @@ final class GuardedHAClient extends AutoSwitchHAClient {
   @Override
   public boolean connectMaster() throws IOException {
     closeMaster();
+    finishTruncation();
     // Up to 5.3.1, a slave confirms messages whose write has failed.
     if (store.isUnwritable()) return false;
     Runnable repair = dueRepair.getAndSet(null);
     if (repair != null) repair.run();
-    store.tail.removeIncompleteRecord();
-    // The handshake's truncation parses the log from the confirm offset. If that fails, RocketMQ leaves its dispatcher stopped.
-    store.tail.holdDispatcher();
+    store.tail.removeInvalidTail();
+    epochFile.truncateSuffixByOffset(store.log.end());
     logEndBeforeHandshake = store.log.end();
     return !isStopped() && super.connectMaster();
   }
@@ -109,7 +109,7 @@ final class GuardedHAClient extends AutoSwitchHAClient {
   public void changeCurrentState(HAConnectionState state) {
     if (state == HAConnectionState.TRANSFER) {
       try {
-        store.tail.eraseUpTo(logEndBeforeHandshake);
+        finishTruncation();
       } catch (IOException failure) {
         throw new UncheckedIOException(failure);
       }
@@ -117,5 +117,12 @@ final class GuardedHAClient extends AutoSwitchHAClient {
       youngUntilMs = MasterEpoch.monotonicMs() + YOUNG_CONNECTION_MS;
     }
     super.changeCurrentState(state);
+  }
+
+  /** A handshake can fail after it has truncated the log, so this also runs before the next connection, and before a promotion. */
+  void finishTruncation() throws IOException {
+    store.tail.resumeDispatcher();
+    store.tail.eraseUpTo(logEndBeforeHandshake);
+    logEndBeforeHandshake = 0;
   }
 }

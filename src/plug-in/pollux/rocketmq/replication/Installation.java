@@ -15,6 +15,7 @@ import org.apache.rocketmq.store.MessageStore;
 import org.apache.rocketmq.store.hook.PutMessageHook;
 import org.apache.rocketmq.store.plugin.MessageStorePluginContext;
 import pollux.rocketmq.store.BrokerStore;
+import pollux.rocketmq.store.LogTail;
 
 /**
  * Puts the classes of this package into a starting broker, and starts and stops them with it.
@@ -41,7 +42,8 @@ public final class Installation implements BrokerAttachedPlugin {
     this.broker = broker;
     this.store = store;
     DefaultMessageStore stockStore = (DefaultMessageStore) store.getCommitLog().getMessageStore();
-    brokerStore = new BrokerStore(stockStore, broker.getTopicConfigManager().getTopicConfigTable(), this::onTopicCleared);
+    LogTail tail = new LogTail(stockStore, () -> PrivateFields.dispatcherOf(stockStore));
+    brokerStore = new BrokerStore(stockStore, tail, broker.getTopicConfigManager().getTopicConfigTable(), this::onTopicCleared);
     OwnFault fault = new OwnFault(Paths.get(store.getMessageStoreConfig().getStorePathRootDir()));
     replication = new ConsentHAService(broker, gate, brokerStore, fault, clientSends);
     offsets = new OffsetFeed(broker, replication);

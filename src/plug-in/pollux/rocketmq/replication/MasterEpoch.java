@@ -12,35 +12,32 @@ import org.apache.rocketmq.remoting.protocol.body.SyncStateSet;
 import org.apache.rocketmq.store.CommitLog.GroupCommitRequest;
 import org.apache.rocketmq.store.MessageStore;
 import org.apache.rocketmq.store.PutMessageStatus;
-import pollux.rocketmq.store.LogReader;
 import pollux.rocketmq.store.WriteCheck;
 
 /** One epoch in which this broker is the master. It passes each event to the membership, and then answers the sends. */
 final class MasterEpoch {
   /** Consumers' requests can wait this long for a node to say whether the epoch is unclean. */
   private static final long NODES_ANSWER_WITHIN_MS = 2_000;
-  private static final String HOLE_IN_LOG = "pollux: a write to the commit log has failed, probably because the disk is full. "
-      + "This master confirms no further message. Stop the broker, make room on the disk, and start it again.";
 
   final int number;
   /** The end of the log when the epoch began. */
   final long startOffset;
   final Membership membership;
+  final WriteCheck writeCheck;
   /** Completes once a node has said whether the epoch is unclean, or has failed to say that in time. */
   final CompletableFuture<Void> cleanlinessKnown = new CompletableFuture<>();
   private final long beganMs = monotonicMs();
   private volatile boolean isUnclean;
   private final MessageStore store;
-  private final WriteCheck writeCheck;
   private final WaitingSends sends = new WaitingSends();
   /** By slave: the answers that wait until that slave has the log. */
   private final Map<Long, WaitingSends> answersToSlaves = new ConcurrentHashMap<>();
 
-  MasterEpoch(int number, long brokerId, MessageStore store, LogReader log, BooleanSupplier lacksMembers) {
+  MasterEpoch(int number, long brokerId, MessageStore store, WriteCheck writeCheck, BooleanSupplier lacksMembers) {
     this.number = number;
     this.store = store;
     startOffset = store.getMaxPhyOffset();
-    writeCheck = new WriteCheck(log, startOffset, () -> Installation.LOG.error(HOLE_IN_LOG));
+    this.writeCheck = writeCheck;
     LongSupplier logEnd = () -> writeCheck.writtenUpTo(store.getMaxPhyOffset());
     membership = new Membership(brokerId, logEnd, store::setConfirmOffset, lacksMembers);
   }
@@ -65,17 +62,12 @@ final class MasterEpoch {
     Installation.LOG.info("pollux: in master epoch {}, the controller has committed {}.", number, set);
   }
 
-  /** Whether a write to the log has failed. This master then confirms no further message. */
-  boolean hasHole() {
-    return writeCheck.findsHole();
-  }
-
   /**
    * Returns the change of the sync state set to propose, or null. A hole in the log breaks the slaves' connections. But the slaves
    * have everything that was confirmed, so they stay members, and can replace this master.
    */
   Membership.Proposal propose(boolean dropsFirst) {
-    return hasHole() ? null : membership.propose(dropsFirst);
+    return writeCheck.findsHole() ? null : membership.propose(dropsFirst);
   }
 
   /**
@@ -84,7 +76,7 @@ final class MasterEpoch {
    */
   Set<Long> localSyncStateSet() {
     Set<Long> awaited = membership.awaited();
-    return awaited.size() == 1 && hasHole() ? Collections.emptySet() : awaited;
+    return awaited.size() == 1 && writeCheck.findsHole() ? Collections.emptySet() : awaited;
   }
 
   void await(GroupCommitRequest send) {

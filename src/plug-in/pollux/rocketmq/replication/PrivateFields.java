@@ -11,6 +11,7 @@ import org.apache.rocketmq.broker.longpolling.PullRequestHoldService;
 import org.apache.rocketmq.broker.offset.ConsumerOffsetManager;
 import org.apache.rocketmq.broker.processor.PopMessageProcessor;
 import org.apache.rocketmq.broker.processor.PopReviveService;
+import org.apache.rocketmq.common.ServiceThread;
 import org.apache.rocketmq.store.DefaultMessageStore;
 import org.apache.rocketmq.store.MessageStore;
 import org.apache.rocketmq.store.ha.HAService;
@@ -35,6 +36,11 @@ final class PrivateFields {
     write(DefaultMessageStore.class, "haService", store, service);
   }
 
+  /** The thread that builds the consume queues. Each truncation replaces it. */
+  static ServiceThread dispatcherOf(DefaultMessageStore store) {
+    return (ServiceThread) read(DefaultMessageStore.class, "reputMessageService", store);
+  }
+
   static void setEpochFile(AutoSwitchHAService service, EpochFileCache epochs) {
     write(AutoSwitchHAService.class, "epochCache", service, epochs);
   }
@@ -49,6 +55,7 @@ final class PrivateFields {
       checkField(NotifyMessageArrivingListener.class, "pullRequestHoldService", PullRequestHoldService.class);
       checkField(PullRequestHoldService.class, "brokerController", BrokerController.class);
       checkField(DefaultMessageStore.class, "haService", HAService.class);
+      checkField(DefaultMessageStore.class, "reputMessageService", ServiceThread.class);
       checkField(AutoSwitchHAService.class, "epochCache", EpochFileCache.class);
       checkField(AutoSwitchHAService.class, "haClient", AutoSwitchHAClient.class);
       checkField(BrokerController.class, "replicasManager", ReplicasManager.class);

@@ -51,14 +51,17 @@ final class StatusReport {
     if (header.getConfirmOffset() == null) return;
     // The nodes elect no broker whose log ends before the master's confirm offset. That offset can lie inside a large message,
     // which a slave that has lost its master removes as incomplete.
-    header.setConfirmOffset(store.startOfRecordAt(header.getConfirmOffset()));
+    header.setConfirmOffset(store.startOfRecordAt(epoch.writeCheck.writtenUpTo(header.getConfirmOffset())));
     // The nodes drop a member that stays behind its master's log. But no slave can copy a hole, and the slaves are needed to take over.
-    if (epoch.hasHole()) header.setMaxOffset(header.getConfirmOffset());
+    if (epoch.writeCheck.findsHole()) header.setMaxOffset(header.getConfirmOffset());
   }
 
   private void addFault(RemotingCommand command) {
     OwnFault.Fault known = fault.current();
-    if (replication.following() != null && store.isUnwritable()) {
+    MasterEpoch epoch = replication.masterEpoch();
+    if (epoch != null && epoch.writeCheck.findsHole()) {
+      addFault(command, DISK_FULL, "a write to its log has failed, probably because its disk is full");
+    } else if (replication.following() != null && store.isUnwritable()) {
       addFault(command, DISK_FULL, "its disk is full or cannot be written, so it has stopped replicating");
     } else if (known != null) {
       addFault(command, known.code, known.detail);

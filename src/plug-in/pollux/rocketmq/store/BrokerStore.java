@@ -20,10 +20,10 @@ public final class BrokerStore {
   private final DefaultMessageStore store;
 
   /** Adds the plug-in's dispatchers, so it has to be called before the store loads its files. */
-  public BrokerStore(DefaultMessageStore store, Map<String, TopicConfig> topics, Consumer<String> onTopicCleared) {
+  public BrokerStore(DefaultMessageStore store, LogTail tail, Map<String, TopicConfig> topics, Consumer<String> onTopicCleared) {
     this.store = store;
     log = new LogReader(store);
-    tail = new LogTail(store);
+    this.tail = tail;
     queues = new ConsumeQueues(store, topics);
     lastDispatch = new LastDispatch(queues);
     deletedTopics = new DeletedTopics(queues, lastDispatch, onTopicCleared);

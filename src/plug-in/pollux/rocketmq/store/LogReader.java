@@ -104,6 +104,12 @@ public final class LogReader {
     return newest != null && new File(newest.getFileName()).getUsableSpace() < neededBytes;
   }
 
+  /** Whether the log has a whole record at this offset, and RocketMQ can parse it. The body's checksum is not compared. */
+  boolean isParsableAt(long offset) {
+    if (endOfRecordAt(offset) < 0) return false;
+    return read(offset, false, bytes -> store.getCommitLog().checkMessageAndReturnSize(bytes, false, false, false).isSuccess());
+  }
+
   /** The message that begins at this offset, without its body. Null for padding, and for an incomplete or broken record. */
   public DispatchRequest messageAt(long offset) {
     if (endOfRecordAt(offset) < 0) return null;

@@ -4,6 +4,8 @@ import java.io.File;
 import java.io.IOException;
 import java.io.RandomAccessFile;
 import java.util.Map;
+import java.util.function.Supplier;
+import org.apache.rocketmq.common.ServiceThread;
 import org.apache.rocketmq.common.UtilAll;
 import org.apache.rocketmq.store.ConsumeQueue;
 import org.apache.rocketmq.store.DefaultMessageStore;
@@ -16,10 +18,12 @@ public final class LogTail {
   private static final int CHUNK_BYTES = 65_536;
 
   private final DefaultMessageStore store;
+  private final Supplier<ServiceThread> dispatcher;
   private final LogReader log;
 
-  public LogTail(DefaultMessageStore store) {
+  public LogTail(DefaultMessageStore store, Supplier<ServiceThread> dispatcher) {
     this.store = store;
+    this.dispatcher = dispatcher;
     log = new LogReader(store);
   }
 
@@ -27,8 +31,24 @@ public final class LogTail {
     long formerEnd = log.end();
     // RocketMQ would otherwise wait 5 s for the dispatcher to reach the confirm offset.
     holdDispatcher();
-    store.truncateDirtyFiles(recordStart);
+    try {
+      store.truncateDirtyFiles(recordStart);
+    } catch (RuntimeException failure) {
+      if (log.end() > recordStart) throw failure;
+    } finally {
+      resumeDispatcher();
+    }
     eraseUpTo(formerEnd);
+  }
+
+  /**
+   * Starts the dispatcher again if a truncation has left it stopped. After RocketMQ has truncated, it parses the records from the
+   * confirm offset on, and fails at one whose topic has more than 127 characters. Only a master needs the result of that step, and
+   * a promotion repeats it.
+   */
+  public void resumeDispatcher() {
+    ServiceThread thread = dispatcher.get();
+    if (thread.isStopped() && !store.isShutdown()) thread.start();
   }
 
   /**
@@ -53,14 +73,13 @@ public final class LogTail {
   }
 
   /**
-   * Removes a last record that the slave has copied only in part. If the next master's log ends before that record,
-   * RocketMQ refuses to truncate at a message that it cannot parse, and the slave never replicates again.
+   * Truncates the log at the first record that the dispatcher could not parse: one that the slave has copied only in part, or a
+   * hole from a full disk. If the next master's log ends there, RocketMQ refuses to truncate, and the slave never replicates again.
    */
-  public void removeIncompleteRecord() throws IOException {
+  public void removeInvalidTail() throws IOException {
     long offset = store.getReputFromOffset();
-    for (long end = log.endOfRecordAt(offset); end >= 0; end = log.endOfRecordAt(offset)) offset = end;
-    // A broken header is no incomplete record, and whole messages may follow it.
-    if (offset >= log.start() && offset < log.end() && !log.hasBrokenHeaderAt(offset)) truncate(offset);
+    while (log.isParsableAt(offset)) offset = log.endOfRecordAt(offset);
+    if (offset >= log.start() && offset < log.end()) truncate(offset);
   }
 
   /**

@@ -13,11 +13,11 @@ public final class WriteCheck {
   private long checkedUpTo;
   private boolean hasHole;
 
-  /** @param recordStart where the records begin that this master has appended */
-  public WriteCheck(LogReader log, long recordStart, Runnable onHole) {
+  /** The check begins at the present end of the log. */
+  public WriteCheck(LogReader log, Runnable onHole) {
     this.log = log;
     this.onHole = onHole;
-    checkedUpTo = recordStart;
+    checkedUpTo = log.end();
   }
 
   /** Returns the offset, or the start of a hole before it. The records behind a hole never count, also when the disk has room again. */

@@ -5,6 +5,7 @@ import { BROKER_PORT } from '../../broker.ts';
 import { CLUSTER } from '../../ground.ts';
 import {
   awaitQueueEnd,
+  bodyText,
   createTopic,
   deleteTopicUnconfirmed,
   hasTopic,
@@ -13,7 +14,7 @@ import {
   sendUnconfirmed,
 } from './requests.ts';
 import { LOG_FILE_BYTES, SET, type Stage, type StagedRow } from './stage.ts';
-import { epochsOf } from './store-files.ts';
+import { epochsOf, leaveHole } from './store-files.ts';
 
 /** The slave needs 15 s for the padding over this line. */
 const NARROW_KILOBITS = 500;
@@ -181,6 +182,19 @@ async function replacedInPadding(stage: Stage): Promise<void> {
   );
 }
 
+/** A slave that has copied its master's hole has the same log, and meets the same handshake. */
+async function replacedWithHole(stage: Stage): Promise<void> {
+  const { first, second } = stage;
+  const unwritten = { topic: SET, name: 'unwritten', count: 1 };
+  await stage.isolateFirst();
+  await sendUnconfirmed(first, unwritten);
+  leaveHole(first, bodyText(unwritten.name, 0), (await reportOf(first)).logEnd);
+  await stage.awaitElected(second);
+  await stage.repair();
+  await stage.elect(first);
+  await stage.awaitWrites(first);
+}
+
 export const RECREATED_TOPIC: StagedRow = {
   name: 'loss-in-recreated-topic',
   what: 'a successor delivers the new messages of a topic that was deleted and created again, and no deleted one',
@@ -209,4 +223,10 @@ export const REPLACED_IN_PADDING: StagedRow = {
   name: 'master-replaced-in-padding',
   what: "a master that is replaced while its confirm offset lies inside a file's padding can be the master again",
   run: replacedInPadding,
+};
+
+export const REPLACED_WITH_HOLE: StagedRow = {
+  name: 'master-replaced-with-hole',
+  what: 'a broker whose log ends with a half-written record follows the next master without a restart',
+  run: replacedWithHole,
 };

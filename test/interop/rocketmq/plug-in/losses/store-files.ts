@@ -1,6 +1,6 @@
 /** A broker's files. A running broker maps them into its memory, so it sees a change at once. */
 import { closeSync, openSync, readdirSync, readFileSync, utimesSync, writeSync } from 'node:fs';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 import type { Broker } from '../../broker.ts';
 
 const FIRST_FILE = '0'.repeat(20);
@@ -20,11 +20,22 @@ function overwrite(file: string, position: number, bytes: Buffer): void {
 export const logContains = (broker: Broker, text: string): boolean =>
   logFilesOf(broker).some((file) => readFileSync(file).includes(text));
 
-/** Changes the first byte of this text in the broker's log. */
-export function changeByte(broker: Broker, text: string): void {
+function placeOf(broker: Broker, text: string): { readonly file: string; readonly position: number } {
   const file = logFilesOf(broker).find((one) => readFileSync(one).includes(text));
   if (file === undefined) throw new Error(`the log of ${broker.name} lacks '${text}'`);
-  overwrite(file, readFileSync(file).indexOf(text), Buffer.from('#'));
+  return { file, position: readFileSync(file).indexOf(text) };
+}
+
+/** Changes the first byte of this text in the broker's log. */
+export function changeByte(broker: Broker, text: string): void {
+  const { file, position } = placeOf(broker, text);
+  overwrite(file, position, Buffer.from('#'));
+}
+
+/** Overwrites the broker's log with zeros from this text to the log's end, as a write to a full disk leaves it. */
+export function leaveHole(broker: Broker, text: string, logEnd: number): void {
+  const { file, position } = placeOf(broker, text);
+  overwrite(file, position, Buffer.alloc(logEnd - Number(basename(file)) - position));
 }
 
 /** Takes the last entries out of the consume queue of a stopped broker, as an older copy of that file would. */
