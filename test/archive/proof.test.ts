@@ -109,6 +109,24 @@ test('a queue that starts over is a gap, unless a new master lacks only its last
   assert.match(await claimOf(deletedWallMs), /^break: .*have started over/);
 });
 
+for (const isInCoverage of [true, false])
+  test(`the positions of a deleted queue fill none of its successor's, if they are in ${isInCoverage ? 'the coverage' : 'a file only'}`, async (t) => {
+    const { check, patientChecks, stored, writer, newWriter, claimOf } = await provenArchive(t);
+    await stored([0, 1]);
+    await check({ end: 2 });
+    await stored([2, 3]);
+    if (isInCoverage) await writer.coverage.save();
+    const successor = newWriter('successor');
+    await check({ end: 0 }, successor);
+    await stored([0, 1], successor);
+    const archivedWallMs = Date.now();
+    await check({ end: 2 }, successor);
+    assert.equal(await claimOf(archivedWallMs), 'complete');
+    const skippedWallMs = Date.now() + 1;
+    await patientChecks({ end: 4 }, successor);
+    assert.match(await claimOf(skippedWallMs), /^break/);
+  });
+
 test('a new master that lacks a backlog leaves a gap', async (t) => {
   const { check, claimOf, sentWallMs } = await provenArchive(t);
   for (let checks = 0; checks < proof.undoneChecks; checks += 1)

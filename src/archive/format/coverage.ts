@@ -61,6 +61,8 @@ const coverageSchema = z.object({
   proof: proofSchema.nullable().default(null),
   /** For each queue, the positions beyond the checkpoint that files fill. */
   filled: spanMapSchema.default({}),
+  /** When a queue was last seen to start over. Positions that were filled before then belong to the former queue. */
+  startedOverWallMs: wallMsSchema.default(0),
   /** For each archiver, the links of the files on which the proof rests. */
   files: spanMapSchema.default({}),
 });
@@ -81,6 +83,7 @@ export const newCoverage = (consumerGroup: string, startedWallMs: number): Archi
   consumerGroups: [consumerGroup],
   proof: null,
   filled: {},
+  startedOverWallMs: 0,
   files: {},
 });
 
@@ -124,6 +127,8 @@ function mergeProofs(one: Proof | null, other: Proof | null): Proof | null {
 export function mergeCoverage(one: ArchiveCoverage, other: ArchiveCoverage): ArchiveCoverage {
   const groups = [...new Set([...(one.consumerGroups ?? []), ...(other.consumerGroups ?? [])])];
   const expiredWallMs = Math.max(one.expiredWallMs, other.expiredWallMs);
+  const startedOverWallMs = Math.max(one.startedOverWallMs, other.startedOverWallMs);
+  const ofPresentQueues = [one, other].filter((coverage) => coverage.startedOverWallMs === startedOverWallMs);
   return {
     format: ARCHIVE_FORMAT,
     startedWallMs: Math.min(one.startedWallMs, other.startedWallMs),
@@ -133,7 +138,8 @@ export function mergeCoverage(one: ArchiveCoverage, other: ArchiveCoverage): Arc
     ...(groups.length > 0 && { consumerGroups: groups }),
     unprovenUntilWallMs: Math.max(unprovenUntil(one), unprovenUntil(other)),
     proof: mergeProofs(one.proof, other.proof),
-    filled: unionOf([one.filled, other.filled]),
+    filled: unionOf(ofPresentQueues.map(({ filled }) => filled)),
+    startedOverWallMs,
     files: spansFrom(unionOf([one.files, other.files]), () => expiredWallMs),
   };
 }

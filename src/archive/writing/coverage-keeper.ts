@@ -28,6 +28,12 @@ import type { TopicContext } from './topic-context.ts';
 const USUAL_CAUSES =
   'Retention, a deletion, a skip, a moved offset, or another consumer in the group can cause that.';
 
+/** A segment's messages were archived at the end of its link, and those of a Parquet file at any time within its link. */
+function isArchivedAfter({ kind, link }: DataFile, wallMs: number): boolean {
+  const [fromWallMs, untilWallMs] = link?.span ?? [0, 0];
+  return (kind === 'segment' ? untilWallMs : fromWallMs) > wallMs;
+}
+
 export class CoverageKeeper {
   readonly #context: TopicContext;
   readonly #path: string;
@@ -66,7 +72,10 @@ export class CoverageKeeper {
   async prove(observation: SampledEnds): Promise<void> {
     const { proof, filled } = this.#coverage;
     const verdict = this.#judge.observe(proof?.checkpoint ?? null, filled, observation);
-    if (verdict !== null) return this.#accept(verdict);
+    if (verdict !== null) {
+      if (verdict.break !== null) this.#merge({ startedOverWallMs: observation.askedWallMs });
+      return this.#accept(verdict);
+    }
     let hasReadFiles = false;
     for (;;) {
       const overdue = this.#advance(observation);
@@ -154,7 +163,10 @@ export class CoverageKeeper {
         const files = unknown.splice(0, firstFiles(unknown, ARCHIVE_LIMITS.compaction).length);
         await withWorkspace({ threads: 1 }, async (workspace) => {
           const { intact } = await verifyFiles(store, files, workspace.folder);
-          this.noteFilled(await readPositions(workspace, intact), intact);
+          const ofPresentQueues = intact.filter((file) =>
+            isArchivedAfter(file, this.#coverage.startedOverWallMs),
+          );
+          this.noteFilled(await readPositions(workspace, ofPresentQueues), intact);
         });
       }
     }
