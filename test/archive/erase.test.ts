@@ -62,7 +62,7 @@ test('an erasure leaves no byte of its messages, keeps all others, and is record
   assert.match(stdout, /erased 4 messages\n$/);
   assert.equal(exit, 0);
   await assertErased(archive);
-  assert.match((await erase(archive, ...SELECTION)).stdout, /erased 0 messages\n$/);
+  assert.match((await erase(archive, ...SELECTION)).stdout, /erased 0 messages\n.*check the spelling/);
   assert.equal((await archive.find()).topics[0]?.erasuresWallMs.length, 1);
 });
 
@@ -95,8 +95,11 @@ test('an erasure that breaks off loses nothing, says so, and is finished by the 
   );
   assert.equal(exit, 1);
   assert.equal((await archive.idsOf()).length, 6);
+  const search = ['message', 'find', 'other-key', '--archive', archive.store.name];
+  assert.match((await runLine(search, {})).stdout, /UNFINISHED The erasure .* run it again/);
   broken.mock.restore();
   assert.equal((await erase(archive, ...SELECTION)).exit, 0);
+  assert.match((await runLine(search, {})).stdout, /has had 2 erasures/);
   await assertErased(archive);
 });
 

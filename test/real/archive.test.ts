@@ -116,7 +116,7 @@ async function erasesFromVersionedBucket(t: TestContext, ground: Ground): Promis
   assert.match(stdout, /erased [1-9]\d* messages?, and deleted 1 old version/);
   await stop(second);
   assert.deepEqual(await s3.oldVersions(), []);
-  assert.match((await user.find('订单-0')).stderr, /no such message.*erased on purpose 1 time/s);
+  assert.match((await user.find('订单-0')).stderr, /no such message.*has had 1 erasure/s);
   await user.hasEachOnce(traffic.acknowledged.filter(({ key }) => key !== '订单-0'));
 }
 

@@ -7,14 +7,8 @@
  */
 import { pause } from '../../sdk/limits.ts';
 import { ArchiveError } from '../archive-error.ts';
-import {
-  ARCHIVE_FORMAT,
-  clusterFolder,
-  dayOfPath,
-  newDataFile,
-  newErasurePath,
-  topicFolder,
-} from '../format/paths.ts';
+import { erasureRecord } from '../format/erasures.ts';
+import { clusterFolder, dayOfPath, newDataFile, newErasurePath, topicFolder } from '../format/paths.ts';
 import { MESSAGE_IDENTITY } from '../format/rows.ts';
 import { ARCHIVE_LIMITS } from '../limits.ts';
 import { type LocalFile, rowsOf } from '../local-files.ts';
@@ -89,8 +83,10 @@ export class Eraser {
     await store.remove(unfinished.map(({ path }) => path));
     const oldVersions = await store.removeOldVersions(this.#folder(), isErasable(problems));
     const counted = await this.#count(topics, problems);
+    // An erasure can break off after its last rewrite. Its repetition then finds nothing, and still has to record its end.
+    const unfinishedTopics = topics.filter((one) => one.hasUnfinishedErasure).map(({ topic }) => topic);
     for (const { topic, messages } of counted)
-      if (this.#records.has(topic)) await this.#record(topic, messages);
+      if (problems.length === 0 && unfinishedTopics.includes(topic)) await this.#record(topic, messages);
     return { topics: counted, oldVersions, problems };
   }
 
@@ -159,8 +155,7 @@ export class Eraser {
   async #record(topic: string, messages: number | null): Promise<void> {
     const { store, scope } = this.#settings;
     const path = this.#records.get(topic) ?? newErasurePath(topicFolder(scope.cluster, topic), Date.now());
-    const record = { format: ARCHIVE_FORMAT, wallMs: Date.now(), messages };
-    await store.replace(path, Buffer.from(`${JSON.stringify(record)}\n`));
+    await store.replace(path, erasureRecord(messages));
     this.#records.set(topic, path);
   }
 

@@ -1,5 +1,5 @@
 /** What an answer from the archive covers: each topic's complete period, its gaps, and the files that were not read. */
-import { groupBy, sortedBy } from '../../core/primitives/lists.ts';
+import { groupBy } from '../../core/primitives/lists.ts';
 import { ArchiveError } from '../archive-error.ts';
 import {
   type ArchiveCoverage,
@@ -8,13 +8,13 @@ import {
   readCoverage,
   unprovenUntil,
 } from '../format/coverage.ts';
+import { type Erasures, readErasures } from '../format/erasures.ts';
 import {
   chainOf,
   clusterFolder,
   type DataFile,
   dataFileOf,
   dayOf,
-  erasureWallMsOf,
   isCoveragePath,
   topicFolder,
   topicOf,
@@ -31,15 +31,13 @@ export type ArchiveScope = TimeRange & { readonly cluster: string; readonly topi
 
 export type FileProblem = { readonly path: string; readonly message: string };
 
-export type TopicExtent = {
+export type TopicExtent = Erasures & {
   readonly topic: string;
   /** The period for which the archive has every message, except in gaps. Null if none is proven. */
   readonly complete: TimeRange | null;
   /** The period that release 0.5.0 has called complete, without proof. */
   readonly unproven: TimeRange | null;
   readonly gaps: readonly ArchiveGap[];
-  /** When messages were erased on purpose, oldest first. */
-  readonly erasuresWallMs: readonly number[];
 };
 
 export type ArchiveExtent = {
@@ -83,16 +81,14 @@ function missingFiles({ files: named, proof }: ArchiveCoverage, listed: readonly
     .filter(({ fromWallMs, untilWallMs }) => fromWallMs <= untilWallMs);
 }
 
+type TopicRecords = { readonly coverage: ArchiveCoverage | null; readonly erasures: Erasures };
+
 function topicExtent(
   topic: string,
-  coverage: ArchiveCoverage | null,
+  { coverage, erasures }: TopicRecords,
   files: readonly StoredFile[],
 ): TopicExtent {
-  const erasuresWallMs = sortedBy(
-    files.flatMap(({ path }) => erasureWallMsOf(path) ?? []),
-    (wallMs) => wallMs,
-  );
-  if (coverage === null) return { topic, complete: null, unproven: null, gaps: [], erasuresWallMs };
+  if (coverage === null) return { topic, complete: null, unproven: null, gaps: [], ...erasures };
   const { proof, startedWallMs, expiredWallMs } = coverage;
   const listed = files.flatMap((file) => dataFileOf(file) ?? []);
   return {
@@ -103,13 +99,13 @@ function topicExtent(
       Math.min(unprovenUntil(coverage), proof?.fromWallMs ?? Number.POSITIVE_INFINITY),
     ),
     gaps: mergeGaps([...coverage.gaps, ...missingFiles(coverage, listed)]),
-    erasuresWallMs,
+    ...erasures,
   };
 }
 
 /** The topics' coverage, as it was before the search began. */
 export type ScopeCoverage = {
-  readonly byTopic: ReadonlyMap<string, ArchiveCoverage | null>;
+  readonly byTopic: ReadonlyMap<string, TopicRecords>;
   readonly problems: readonly FileProblem[];
 };
 
@@ -117,7 +113,7 @@ export async function readScopeCoverage(
   store: ArchiveStore,
   listing: readonly StoredFile[],
 ): Promise<ScopeCoverage> {
-  const byTopic = new Map<string, ArchiveCoverage | null>();
+  const byTopic = new Map<string, TopicRecords>();
   const problems: FileProblem[] = [];
   for (const [topic, files] of groupBy(listing, ({ path }) => topicOf(path) ?? '')) {
     const { coverage, unreadable } = await readCoverage(
@@ -126,7 +122,7 @@ export async function readScopeCoverage(
     );
     for (const { path } of unreadable)
       problems.push({ path, message: 'It is damaged or from a later release, and may record further gaps.' });
-    byTopic.set(topic, coverage);
+    byTopic.set(topic, { coverage, erasures: await readErasures(store, files) });
   }
   return { byTopic, problems };
 }
@@ -134,5 +130,5 @@ export async function readScopeCoverage(
 /** `listed` has to include a listing that began after the coverage was read, or new files would seem to be missing. */
 export function extentOf({ byTopic }: ScopeCoverage, listed: readonly StoredFile[]): TopicExtent[] {
   const ofTopics = groupBy(listed, ({ path }) => topicOf(path) ?? '');
-  return [...byTopic].map(([topic, coverage]) => topicExtent(topic, coverage, ofTopics.get(topic) ?? []));
+  return [...byTopic].map(([topic, records]) => topicExtent(topic, records, ofTopics.get(topic) ?? []));
 }

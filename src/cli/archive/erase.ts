@@ -47,13 +47,23 @@ function planText(paint: Paint, plan: Erasure): string {
   return `${table(paint, ['TOPIC', 'MESSAGES TO ERASE', 'IN FILES'], rows)}\n\n${lineList(notes)}`;
 }
 
+function afterwardsLines(erasure: Erasure): string[] {
+  const lacksFiles = erasure.topics.some((topic) => topic.lacksFiles);
+  return [
+    ...(messagesOf(erasure) === 0
+      ? ['No message has such a key, id or property. If you expected one, check the spelling.']
+      : []),
+    ...(lacksFiles ? ['If you restore the missing files, run this erasure again.'] : []),
+  ];
+}
+
 async function erase(store: ArchiveStore, eraser: Eraser, stop: AbortSignal): Promise<Outcome> {
   try {
     const erasure = await eraser.erase();
     const versions = erasure.oldVersions;
     const text = `erased ${counted(messagesOf(erasure), 'message')}${versions > 0 ? `, and deleted ${counted(versions, 'old version')} of files` : ''}`;
     return erasure.problems.length === 0
-      ? done(erasure, text)
+      ? done(erasure, lineList([text, ...afterwardsLines(erasure)]))
       : {
           exit: EXIT.refused,
           json: erasure,

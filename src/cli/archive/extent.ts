@@ -31,7 +31,7 @@ export const periodText = ({ fromWallMs, untilWallMs }: TimeRange): string =>
 
 function topicLines(
   paint: Paint,
-  { topic, complete, unproven, gaps, erasuresWallMs }: TopicExtent,
+  { topic, complete, unproven, gaps, erasuresWallMs, hasUnfinishedErasure }: TopicExtent,
 ): string[] {
   const exception = gaps.length > 0 ? ', except in the gaps below' : '';
   const period =
@@ -50,7 +50,9 @@ function topicLines(
     ...(lastErasure === undefined
       ? []
       : [
-          `  Messages were erased on purpose ${counted(erasuresWallMs.length, 'time')}, last at ${timeText(lastErasure)}.`,
+          hasUnfinishedErasure
+            ? `  ${paint.warning('UNFINISHED')} The erasure that began at ${timeText(lastErasure)} has not finished. Unless it still runs, run it again.`
+            : `  The archive has had ${counted(erasuresWallMs.length, 'erasure')}, the last at ${timeText(lastErasure)}.`,
         ]),
   ];
 }
