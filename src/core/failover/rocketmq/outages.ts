@@ -240,7 +240,7 @@ export class SetOutages {
     if (watch.confirmation === null && sets.run(set, now).tellings.get(master.id)?.done === false)
       return `broker ${master.id} was elected, but has not taken the role of master. Read its log, and restart it. ${acceptLoss(set)}`;
     if (heardFaultOf(sets, set, master)?.kind === DISK_FULL)
-      return `master ${master.id} (${master.address}) has failed to write to its log, probably because its disk is full, and confirms no further message. Stop it, so that a slave takes over. Then free space on its disk, and start it.`;
+      return `master ${master.id} (${master.address}) has failed to write to its log, probably because its disk is full, and confirms no further message. Stop it; a slave that is in sync then takes over. Free space on the disk, and start the broker again.`;
     if (writeRefusalOf(set) !== null) return refusalText(set, master);
     return this.#waitsForSlaves(set, master, watch) || this.#confirmsLate(set, watch, now)
       ? `master ${master.id} stores messages that its slaves do not confirm in time. Check the slaves, and their link to its replication port; ${commandLine('broker-set show', [set.name])} shows their offsets.`

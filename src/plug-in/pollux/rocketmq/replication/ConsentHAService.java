@@ -132,8 +132,8 @@ final class ConsentHAService extends AutoSwitchHAService {
   /** RocketMQ calls this method before it records a new master's epoch, and before a slave connects. */
   @Override
   public long truncateInvalidMsg() {
-    // Every truncation parses the log from the confirm offset, which can lie inside a record. With this call, RocketMQ also leaves
-    // a slave's incomplete record to the client.
+    // Every truncation parses the log from the confirm offset, which can lie inside a record. A held dispatcher also makes
+    // RocketMQ skip its own truncation here, and GuardedHAClient then removes a slave's incomplete record.
     if (!isBeingPromoted) brokerStore.tail.holdDispatcher();
     long formerEnd = brokerStore.log.end();
     long truncatedAt = super.truncateInvalidMsg();
