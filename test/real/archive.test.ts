@@ -129,17 +129,20 @@ async function showsGaps(t: TestContext, ground: Ground): Promise<void> {
   const mistyped = await new ArchiveUser({ ...user.setUp, location: `${user.setUp.location}z` }).start()
     .ended;
   assert.match(mistyped.stderr, /has already read from topic gaps.*folders beside it.*\/gaps\./);
-  const sentWallMs = Date.now();
+  const skippedWallMs = Date.now();
   await writeAsStock('skipped');
   await operate(ground, 'consumer-group skip gaps --to now');
+  const trimmedWallMs = Date.now();
   await writeAsStock('trimmed');
   await redis.xtrim(stream, 'MAXLEN', 0);
+  const unreadableWallMs = Date.now();
   await redis.xadd(stream, '*', 'no', 'message');
   user.start();
-  await user.showsGap('gaps', sentWallMs);
+  for (const wallMs of [skippedWallMs, trimmedWallMs, unreadableWallMs]) await user.showsGap('gaps', wallMs);
   const { code, stderr } = await user.find('trimmed');
   assert.equal(code, 1);
-  assert.match(stderr, /no such message.*GAP from .* has passed up to 3 messages in queue 0 of steady/s);
+  // A sample of the tier can fall between the three writes. The archive then counts them in separate gaps.
+  assert.match(stderr, /no such message.*GAP from .* has passed up to [1-3] messages? in queue 0 of steady/s);
 }
 
 async function refusesMisuse(t: TestContext, ground: Ground): Promise<void> {
