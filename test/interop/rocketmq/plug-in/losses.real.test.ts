@@ -6,13 +6,14 @@ import { testRows } from '../row-tests.ts';
 import { DAMAGED_MASTER, FAULTY_SLAVE, ON_THREE_BROKERS, RETURNING_SLAVE } from './losses/comparisons.ts';
 import { EPOCH_FILES, LOST_EPOCHS } from './losses/epoch-files.ts';
 import { FULL_DISKS } from './losses/full-disk.ts';
-import { POSITIONS, PROMPT_EXPIRY } from './losses/positions.ts';
+import { POSITIONS, PROMPT_EXPIRY, UNCONFIRMED_GROUP } from './losses/positions.ts';
 import {
   BLOCKED_SUCCESSOR,
   DELAYS_AT_STOP,
   RE_ELECTED_MASTER,
   REVIVE_SCAN_MS,
   SPREAD_DELAYS_S,
+  STORED_DURING_POP,
   UNCONFIRMED_RETRIES,
 } from './losses/redeliveries.ts';
 import { QUICK_REDELIVERY, rowsOn, setPlan } from './losses/stage.ts';
@@ -32,7 +33,7 @@ const RELEASE_WITH_OLD_FAULTS = '5.3.1';
 const redeliveringPair: GroundPlanner = () => setPlan(() => QUICK_REDELIVERY);
 const quietPair: GroundPlanner = () => setPlan(() => ({}));
 const quietThree: GroundPlanner = () => setPlan(() => ({}), { idcs: ['idc-a', 'idc-a', 'idc-b'] });
-const oldestPair: GroundPlanner = () => setPlan(() => ({}), { version: 'older' });
+const oldestPair: GroundPlanner = () => setPlan(() => QUICK_REDELIVERY, { version: 'older' });
 
 /** The second broker neither redelivers nor checks, which makes "elected again at once" independent of the machine's speed. */
 const pairWithIdleSuccessor: GroundPlanner = () =>
@@ -60,6 +61,8 @@ const ALWAYS_RUN = [
   UNCOPIED_TOPICS,
   TRUNCATED_TAIL,
   PROMOTED_IN_PADDING,
+  STORED_DURING_POP,
+  UNCONFIRMED_GROUP,
   REPLACED_IN_PADDING,
   LOST_EPOCHS,
   ...FAULTY_SLAVE,
@@ -70,6 +73,7 @@ testRows(
     ...rowsOn(redeliveringPair, [BLOCKED_SUCCESSOR, UNCONFIRMED_RETRIES, RECREATED_TOPIC, UNCOPIED_TOPICS]),
     ...rowsOn(quietPair, [
       TRUNCATED_TAIL,
+      UNCONFIRMED_GROUP,
       LOST_EPOCHS,
       ...FAULTY_SLAVE,
       RETURNING_SLAVE,
@@ -77,7 +81,7 @@ testRows(
       DAMAGED_MASTER,
     ]),
     ...rowsOn(quietThree, [REPLACED_IN_PADDING, ...ON_THREE_BROKERS]),
-    ...rowsOn(oldestPair, [PROMOTED_IN_PADDING]),
+    ...rowsOn(oldestPair, [PROMOTED_IN_PADDING, STORED_DURING_POP]),
     ...rowsOn(pairWithIdleSuccessor, [...RE_ELECTED_MASTER, ...POSITIONS]),
     ...rowsOn(pairWithOldFaults, [...EPOCH_FILES, DELAYS_AT_STOP, ...FULL_DISKS]),
   ],

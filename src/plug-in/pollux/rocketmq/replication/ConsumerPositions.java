@@ -8,6 +8,7 @@ import org.apache.rocketmq.broker.BrokerController;
 import org.apache.rocketmq.remoting.netty.RequestTask;
 import org.apache.rocketmq.remoting.protocol.RemotingCommand;
 import org.apache.rocketmq.remoting.protocol.RequestCode;
+import org.apache.rocketmq.store.PutMessageStatus;
 import pollux.rocketmq.store.BrokerStore;
 
 /**
@@ -17,12 +18,14 @@ import pollux.rocketmq.store.BrokerStore;
  * older than the set's. It would then deliver deleted messages, and move consumers to its own queues' ends.
  */
 final class ConsumerPositions {
-  /** Further requests are served at once. */
+  /** Further requests do not wait. They are refused if they need a copy of the offsets, and otherwise served at once. */
   private static final int MAX_DEFERRED_REQUESTS = 10_000;
+  private static final String FIRST_OFFSET_UNCONFIRMED = "The slaves have not confirmed the offset at which this consumer group begins.";
 
   private final BrokerController broker;
   private final ConsentHAService replication;
   private final OffsetFeed offsets;
+  private final UncopiedOffsets uncopied = new UncopiedOffsets();
   private final FirstOffsets firstOffsets;
   private final StalePositions stalePositions;
   private final Semaphore deferrals = new Semaphore(MAX_DEFERRED_REQUESTS);
@@ -31,7 +34,7 @@ final class ConsumerPositions {
     this.broker = broker;
     this.replication = replication;
     this.offsets = offsets;
-    firstOffsets = new FirstOffsets(broker, store);
+    firstOffsets = new FirstOffsets(broker, store, uncopied);
     stalePositions = new StalePositions(store);
   }
 
@@ -49,7 +52,8 @@ final class ConsumerPositions {
     if (!epoch.cleanlinessKnown.isDone() && defer(epoch.cleanlinessKnown, connection, request, stock, this::pull)) return null;
     RemotingCommand moved = stalePositions.checkPull(epoch, connection.channel(), pull);
     if (moved != null) return moved;
-    return firstOffsets.commitForPull(pull) ? serveAfterCopy(epoch, connection, request, stock) : stock.processor.processRequest(connection, request);
+    if (firstOffsets.commitForPull(pull)) return repeatAfterCopy(epoch, connection, request, stock, this::pull);
+    return stock.processor.processRequest(connection, request);
   }
 
   private RemotingCommand pop(ChannelHandlerContext connection, RemotingCommand request, Processors.Stock stock) throws Exception {
@@ -57,8 +61,8 @@ final class ConsumerPositions {
     // Only a master can store the checkpoint by which an unacknowledged message is delivered again.
     if (epoch == null) return HeldAnswer.refusal(HeldAnswer.NOT_MASTER);
     ConsumerRequest pop = ConsumerRequest.of(broker, request);
-    boolean isFirst = pop != null && firstOffsets.commitForPop(pop);
-    return isFirst ? serveAfterCopy(epoch, connection, request, stock) : stock.processor.processRequest(connection, request);
+    if (pop != null && firstOffsets.commitForPop(pop)) return repeatAfterCopy(epoch, connection, request, stock, this::pop);
+    return stock.processor.processRequest(connection, request);
   }
 
   /** Consumers commit without asking for an answer. An operator's tool asks for one, and may set any offset. */
@@ -71,13 +75,19 @@ final class ConsumerPositions {
   }
 
   /**
-   * The request is served also if a member has not confirmed in time. A stalled member holds up the sends too, so the group
-   * gains no acknowledged backlog, and consumers have to be able to read during that outage.
+   * The request is refused if a member has not confirmed in time, and the consumer then asks again. That member may already be
+   * the new master, at which the group would begin anew and skip what was sent in between.
    */
-  private RemotingCommand serveAfterCopy(MasterEpoch epoch, ChannelHandlerContext connection, RemotingCommand request, Processors.Stock stock)
-      throws Exception {
-    Processors.Interceptor serve = (sameConnection, sameRequest, next) -> next.processor.processRequest(sameConnection, sameRequest);
-    return defer(offsets.awaitCopies(epoch), connection, request, stock, serve) ? null : serve.intercept(connection, request, stock);
+  private RemotingCommand repeatAfterCopy(
+      MasterEpoch epoch, ChannelHandlerContext connection, RemotingCommand request, Processors.Stock stock, Processors.Interceptor again) {
+    long lastNumber = uncopied.lastNumber();
+    CompletableFuture<PutMessageStatus> copies = offsets.awaitCopies(epoch);
+    Processors.Interceptor resumed = (sameConnection, sameRequest, sameStock) -> {
+      if (copies.join() != PutMessageStatus.PUT_OK) return HeldAnswer.refusal(FIRST_OFFSET_UNCONFIRMED);
+      uncopied.copiedUpTo(lastNumber);
+      return again.intercept(sameConnection, sameRequest, sameStock);
+    };
+    return defer(copies, connection, request, stock, resumed) ? null : HeldAnswer.refusal(FIRST_OFFSET_UNCONFIRMED);
   }
 
   /** Runs {@code then} on the request's own threads once {@code event} has happened. Returns false if too many requests wait. */

@@ -41,6 +41,11 @@ final class ConsumerRequest {
     return new QueueName(topic.getTopicName(), queueId);
   }
 
+  /** Names the group's offset in that queue. */
+  String keyOf(int id) {
+    return topic.getTopicName() + "@" + group + "@" + id;
+  }
+
   /** Negative if the group has no offset in that queue. */
   long committedOffset(int id) {
     return broker.getConsumerOffsetManager().queryOffset(group, topic.getTopicName(), id);

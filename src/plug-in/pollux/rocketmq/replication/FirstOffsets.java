@@ -6,6 +6,7 @@ import org.apache.rocketmq.broker.client.ConsumerGroupInfo;
 import org.apache.rocketmq.broker.offset.ConsumerOffsetManager;
 import org.apache.rocketmq.common.constant.ConsumeInitMode;
 import org.apache.rocketmq.common.constant.PermName;
+import org.apache.rocketmq.common.consumer.ConsumeFromWhere;
 import org.apache.rocketmq.common.sysflag.PullSysFlag;
 import org.apache.rocketmq.remoting.protocol.RequestCode;
 import org.apache.rocketmq.remoting.protocol.heartbeat.ConsumeType;
@@ -22,37 +23,61 @@ final class FirstOffsets {
 
   private final BrokerController broker;
   private final BrokerStore store;
+  private final UncopiedOffsets uncopied;
 
-  FirstOffsets(BrokerController broker, BrokerStore store) {
+  FirstOffsets(BrokerController broker, BrokerStore store, UncopiedOffsets uncopied) {
     this.broker = broker;
     this.store = store;
+    this.uncopied = uncopied;
   }
 
-  /** Returns whether this pull is the group's first in its queue. */
-  boolean commitForPull(ConsumerRequest pull) {
-    if (pull.committedOffset(pull.queueId) >= 0 || !commitsOffsets(pull) || !mayRead(pull)) return false;
+  /** Returns whether the pull has to wait until the members have copied the offsets. Its group may have begun in an earlier request. */
+  boolean commitForPull(ConsumerRequest pull) throws ReflectiveOperationException {
     long position = Processors.numberOf(pull.command, "queueOffset");
-    if (position < 0 || position > store.queues.entriesOf(pull.queue()).endIndex()) return false;
-    addSubscription(pull);
-    broker.getConsumerOffsetManager().commitOffset(COMMITTER, pull.group, pull.topic.getTopicName(), pull.queueId, position);
-    return true;
+    boolean isFirst = pull.committedOffset(pull.queueId) < 0 && commitsOffsets(pull) && mayRead(pull);
+    if (isFirst && position >= 0 && position <= store.queues.entriesOf(pull.queue()).endIndex()) {
+      UncopiedOffsets.Commit commit = () -> commitIfAbsent(pull, position);
+      if (beginsWithOldest(pull)) commit.run();
+      else if (!uncopied.add(pull.keyOf(pull.queueId), commit)) return true;
+    }
+    return uncopied.contains(pull, pull.queueId);
   }
 
-  /** Returns whether this request is the group's first in any queue that it reads. */
+  /** The same for a POP request, and for all queues that it reads. */
   boolean commitForPop(ConsumerRequest pop) throws ReflectiveOperationException {
     int initMode = (int) Processors.numberOf(pop.command, "initMode");
     // A group that begins with the oldest message skips nothing.
     if (initMode == ConsumeInitMode.MIN) return false;
     int first = Math.max(0, pop.queueId);
     int end = pop.queueId < 0 ? pop.topic.getReadQueueNums() : pop.queueId + 1;
-    boolean isFirst = false;
+    boolean mustWait = false;
     for (int id = first; id < end; id++) {
-      if (pop.committedOffset(id) >= 0 || !mayRead(pop)) continue;
-      addSubscription(pop);
-      PrivateFields.commitFirstPopOffset(broker.getPopMessageProcessor(), new QueueName(pop.topic.getTopicName(), id), pop.group, initMode);
-      isFirst = true;
+      if (pop.committedOffset(id) < 0 && mayRead(pop)) {
+        QueueName queue = new QueueName(pop.topic.getTopicName(), id);
+        mustWait |= !uncopied.add(pop.keyOf(id), () -> commitIfAbsent(pop, queue, initMode));
+      }
+      mustWait |= uncopied.contains(pop, id);
     }
-    return isFirst;
+    return mustWait;
+  }
+
+  /** Of two members that begin in a queue at the same moment, the first one sets the group's position. */
+  private void commitIfAbsent(ConsumerRequest pull, long position) {
+    if (pull.committedOffset(pull.queueId) >= 0) return;
+    addSubscription(pull);
+    broker.getConsumerOffsetManager().commitOffset(COMMITTER, pull.group, pull.topic.getTopicName(), pull.queueId, position);
+  }
+
+  private void commitIfAbsent(ConsumerRequest pop, QueueName queue, int initMode) throws ReflectiveOperationException {
+    if (pop.committedOffset(queue.id) >= 0) return;
+    addSubscription(pop);
+    PrivateFields.commitFirstPopOffset(broker.getPopMessageProcessor(), queue, pop.group, initMode);
+  }
+
+  /** Such a group skips nothing at a successor that lacks its offset. A lite pull consumer's heartbeat never says so. */
+  private static boolean beginsWithOldest(ConsumerRequest pull) {
+    ConsumerGroupInfo group = pull.registeredGroup();
+    return group != null && group.getConsumeFromWhere() == ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET;
   }
 
   /** RocketMQ adds a group's row without a lock, so of the first commits for several queues, one could replace the others. */

@@ -6,6 +6,7 @@ import java.lang.reflect.Modifier;
 import java.util.Map;
 import org.apache.rocketmq.broker.BrokerController;
 import org.apache.rocketmq.broker.controller.ReplicasManager;
+import org.apache.rocketmq.broker.failover.EscapeBridge;
 import org.apache.rocketmq.broker.longpolling.NotifyMessageArrivingListener;
 import org.apache.rocketmq.broker.longpolling.PullRequestHoldService;
 import org.apache.rocketmq.broker.offset.ConsumerOffsetManager;
@@ -49,6 +50,10 @@ final class PrivateFields {
     write(BrokerController.class, "replicasManager", broker, manager);
   }
 
+  static void setEscapeBridge(BrokerController broker, EscapeBridge bridge) {
+    write(BrokerController.class, "escapeBridge", broker, bridge);
+  }
+
   /** Some of these members are first used when the broker gets a role, or a consumer. */
   static void checkAll() {
     try {
@@ -59,6 +64,7 @@ final class PrivateFields {
       checkField(AutoSwitchHAService.class, "epochCache", EpochFileCache.class);
       checkField(AutoSwitchHAService.class, "haClient", AutoSwitchHAClient.class);
       checkField(BrokerController.class, "replicasManager", ReplicasManager.class);
+      checkField(BrokerController.class, "escapeBridge", EscapeBridge.class);
       checkField(PopReviveService.class, "reviveOffset", long.class);
       checkField(ConsumerOffsetManager.class, "resetOffsetTable", Map.class);
       initOffsetMethod();

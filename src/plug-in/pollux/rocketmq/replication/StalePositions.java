@@ -107,7 +107,7 @@ final class StalePositions {
   }
 
   private static String keyOf(ConsumerRequest request) {
-    return request.topic.getTopicName() + "@" + request.group + "@" + request.queueId;
+    return request.keyOf(request.queueId);
   }
 
   private RemotingCommand movedTo(long position, ConsumerRequest pull) {

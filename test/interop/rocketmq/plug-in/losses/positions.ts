@@ -13,6 +13,9 @@ export const PROMPT_EXPIRY: Settings = {
   cleanResourceInterval: 500,
 };
 
+/** The master holds a pull for 3 s, and the consumer repeats a refused one after 3 s. A second pull is served within this time, if at all. */
+const SECOND_PULL_MS = 8_000;
+
 /** A broker starts a group without offsets at the queue's first message, unless some of the queue's messages have expired. */
 async function expireFirstMessage(stage: Stage, topic: string): Promise<void> {
   await send(stage.first, { topic, name: 'expired', count: 1 });
@@ -44,6 +47,33 @@ async function newGroup(stage: Stage): Promise<void> {
   const handler = await stage.startHandler({ topic, style: 'fromDefault' });
   await handler.readToEnd(second);
   handler.expectAll(backlog, 'messages that were sent after the new group had begun to read');
+}
+
+async function unconfirmedGroup(stage: Stage): Promise<void> {
+  const { first, second, ground } = stage;
+  const early = { topic: 'unconfirmed-group', name: 'early', count: 10 };
+  const oldest = { topic: 'group-from-first', name: 'oldest', count: 10 };
+  await stage.createTopic(early.topic);
+  await stage.createTopic(oldest.topic);
+  await stage.onShortage('block');
+  const cut = await ground.sites.cut(second.name, first.name, { port: BROKER_PORT });
+  const fromEnd = await stage.startHandler({ topic: early.topic, style: 'fromDefault' });
+  const fromFirst = await stage.startHandler({ topic: oldest.topic });
+  await fromEnd.awaitQueue();
+  await send(first, early);
+  await send(first, oldest);
+  await Promise.all([fromEnd.awaitAll(early, SECOND_PULL_MS), fromFirst.awaitAll(oldest)]);
+  fromEnd.expectNone(
+    early,
+    'messages of a new group that a successor would let begin anew, at a later message',
+  );
+  fromFirst.expectAll(
+    oldest,
+    'messages of a group that begins with the oldest, while no slave copies offsets',
+  );
+  await cut.heal();
+  await fromEnd.awaitAll(early);
+  fromEnd.expectAll(early, 'messages of a new group whose first offset the slave has copied late');
 }
 
 async function unsafeElection(stage: Stage): Promise<void> {
@@ -120,6 +150,12 @@ async function withoutRole(stage: Stage): Promise<void> {
     `a replaced master without a role answers a pull with ${answer.code}: ${answer.remark}`,
   );
 }
+
+export const UNCONFIRMED_GROUP: StagedRow = {
+  name: 'new-group-unconfirmed',
+  what: "a group that begins at its queue's end gets no message until the slave has that offset",
+  run: unconfirmedGroup,
+};
 
 export const POSITIONS: readonly StagedRow[] = [
   {

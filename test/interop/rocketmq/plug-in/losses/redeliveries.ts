@@ -9,7 +9,9 @@ import {
   awaitQueueEnd,
   type Batch,
   changeSetting,
+  createTopic,
   delayProgress,
+  popAllQueues,
   popAndDie,
   send,
   timerProgressMs,
@@ -26,6 +28,7 @@ const HALF = { topic: 'RMQ_SYS_TRANS_HALF_TOPIC', group: 'CID_RMQ_SYS_TRANS' } a
 export const REVIVE_SCAN_MS = { never: -1, usual: 10_000 } as const;
 /** A slave that may join without its master's consumer offsets does so well within this time. */
 const JOIN_MS = 8_000;
+const MANY_QUEUES = 1_024;
 
 /** Returns once the slave knows that the batch was fetched, so that only a redelivery can bring it to a handler. */
 async function loseWithPopConsumer(stage: Stage, batch: Batch): Promise<void> {
@@ -100,6 +103,26 @@ async function unconfirmedRetries(stage: Stage): Promise<void> {
   failsTwice.expectAll(
     twice,
     'messages that failed for the second time while no slave could store their retry',
+  );
+}
+
+/** A POP request notes its time, and then reads one queue after the other. With many queues, sends often fall in between. */
+async function storedDuringPop(stage: Stage): Promise<void> {
+  const fetched = { topic: 'stored-during-pop', name: 'fetched', count: 200 };
+  await createTopic(stage.first, fetched.topic, MANY_QUEUES);
+  let isSending = true;
+  const sends = send(stage.first, fetched).finally(() => {
+    isSending = false;
+  });
+  const pops = (async () => {
+    while (isSending) await popAllQueues(stage.first, fetched, INVISIBLE_MS);
+  })();
+  await Promise.all([sends, pops]);
+  const handler = await stage.startHandler({ topic: fetched.topic, style: 'pop' });
+  await handler.awaitAll(fetched);
+  handler.expectAll(
+    fetched,
+    'messages that a POP consumer fetched as they were stored, and did not acknowledge',
   );
 }
 
@@ -238,3 +261,9 @@ export const RE_ELECTED_MASTER: readonly StagedRow[] = [
     run: reElectedTransactions,
   },
 ];
+
+export const STORED_DURING_POP: StagedRow = {
+  name: 'stored-during-pop',
+  what: 'a message that was stored while the POP request that fetched it was being served is delivered again',
+  run: storedDuringPop,
+};

@@ -14,6 +14,9 @@ import { BROKER_PORT, type Broker, connectToBroker } from '../../broker.ts';
 
 const PULL_MESSAGE = 11;
 const POP_MESSAGE = 200_050;
+const ALL_QUEUES = -1;
+/** A broker refuses a POP request for more messages. */
+const MOST_POPPED = 32;
 const READ_AND_WRITE = 6;
 /** All bodies have this length by default, so that the messages of one topic take the same room in the log. */
 const BODY_BYTES = 32;
@@ -98,16 +101,21 @@ export async function changeSetting(broker: Broker, name: string, value: number)
   await ask(broker, ADMIN_REQUEST.updateBrokerConfig, { body: Buffer.from(`${name}=${value}\n`) });
 }
 
+const popOf = ({ topic, count }: Batch, queueId: number, invisibleTime: number): Asked => {
+  const queue = { consumerGroup: topic, topic, queueId, initMode: 0, expType: 'TAG', exp: '*' };
+  const maxMsgNums = Math.min(count, MOST_POPPED);
+  return { fields: { ...queue, maxMsgNums, invisibleTime, pollTime: 0, bornTime: Date.now() } };
+};
+
+/** Fetches whatever the topic's queues have, and acknowledges nothing. The group has the topic's name. */
+export async function popAllQueues(master: Broker, batch: Batch, invisibleTime: number): Promise<void> {
+  await askAll(master, POP_MESSAGE, [popOf(batch, ALL_QUEUES, invisibleTime)]);
+}
+
 /** Fetches the batch as a POP consumer does that dies before it acknowledges anything. The group has the topic's name. */
-export async function popAndDie(
-  master: Broker,
-  { topic, count }: Batch,
-  invisibleTime: number,
-): Promise<void> {
-  await awaitQueueEnd(master, topic, count);
-  const queue = { consumerGroup: topic, topic, queueId: 0, initMode: 0, expType: 'TAG', exp: '*' };
-  const fields = { ...queue, maxMsgNums: count, invisibleTime, pollTime: 0, bornTime: Date.now() };
-  await ask(master, POP_MESSAGE, { fields });
+export async function popAndDie(master: Broker, batch: Batch, invisibleTime: number): Promise<void> {
+  await awaitQueueEnd(master, batch.topic, batch.count);
+  await ask(master, POP_MESSAGE, popOf(batch, 0, invisibleTime));
 }
 
 /** Pulls the first queue of a topic for the group with the topic's name, and commits nothing. */
