@@ -23,8 +23,21 @@ const IDENTITY_FILE = 'brokerIdentity';
 const EPOCH_FILE = 'epochFileCheckpoint';
 const FILLER_FILE = 'filler';
 const EXPIRED_DATE = new Date(0);
+/** Each record of the commit log begins with its size. */
+const SIZE_BYTES = 4;
 
 const copyFolder = (from: string, to: string) => run('cp', ['-a', '--sparse=always', `${from}/.`, to]);
+
+/** Whether a store has a message at or beyond the start of this file of the commit log. A broker creates its next file early. */
+function hasLogFrom(storeDirectory: string, fileStart: number): boolean {
+  const folder = join(storeDirectory, 'commitlog');
+  const beginsWithRecord = (name: string): boolean =>
+    readFileSync(join(folder, name)).subarray(0, SIZE_BYTES).some(Boolean);
+  return (
+    existsSync(folder) &&
+    readdirSync(folder).some((name) => Number(name) >= fileStart && beginsWithRecord(name))
+  );
+}
 
 export class Disks {
   readonly #mounted: string[] = [];
@@ -100,10 +113,10 @@ export class Disks {
   }
 
   /**
-   * Dates back the files of the commit log below the offset, which the broker then deletes by itself. Copies from before
-   * `horizonMs` are forgotten, because a slave cannot continue a log that ends before its master's begins.
+   * Dates back the files of the commit log below the offset, which the broker then deletes by itself. A copy that
+   * has only such files is forgotten, because a slave cannot continue a log that ends before its master's begins.
    */
-  expire(broker: Broker, belowLogOffset: number, horizonMs: number): void {
+  expire(broker: Broker, belowLogOffset: number): void {
     const folder = join(broker.storeDirectory, 'commitlog');
     for (const name of readdirSync(folder)) {
       if (Number(name) + LOG_FILE_BYTES > belowLogOffset) continue;
@@ -114,6 +127,7 @@ export class Disks {
         if (!String(error).includes('ENOENT')) throw error;
       }
     }
-    if ((this.copiedMs(broker) ?? horizonMs) < horizonMs) this.#copiedMs.delete(broker);
+    if (this.#copiedMs.has(broker) && !hasLogFrom(`${broker.storeDirectory}-older`, belowLogOffset))
+      this.#copiedMs.delete(broker);
   }
 }

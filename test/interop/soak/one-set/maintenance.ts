@@ -145,7 +145,7 @@ export function expireFiles({ ground, ledger, recorder }: OneSetScene): void {
   if (!Number.isFinite(firstKept) || firstKept < LOG_FILE_BYTES) return;
   const belowLogOffset = firstKept - (firstKept % LOG_FILE_BYTES);
   ledger.expiries.push({ atMs: nowMs, belowLogOffset });
-  for (const broker of ground.rocketmq.brokers) ground.disks.expire(broker, belowLogOffset, horizonMs);
+  for (const broker of ground.rocketmq.brokers) ground.disks.expire(broker, belowLogOffset);
 }
 
 /** Stops the consumers of each retired group that has got all that it is owed. */
