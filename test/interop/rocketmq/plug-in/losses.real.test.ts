@@ -10,6 +10,7 @@ import { POSITIONS, PROMPT_EXPIRY, UNCONFIRMED_GROUP } from './losses/positions.
 import {
   BLOCKED_SUCCESSOR,
   DELAYS_AT_STOP,
+  FAILED_REDELIVERY,
   RE_ELECTED_MASTER,
   REVIVE_SCAN_MS,
   SPREAD_DELAYS_S,
@@ -81,7 +82,7 @@ testRows(
       DAMAGED_MASTER,
     ]),
     ...rowsOn(quietThree, [REPLACED_IN_PADDING, ...ON_THREE_BROKERS]),
-    ...rowsOn(oldestPair, [PROMOTED_IN_PADDING, STORED_DURING_POP]),
+    ...rowsOn(oldestPair, [PROMOTED_IN_PADDING, STORED_DURING_POP, FAILED_REDELIVERY]),
     ...rowsOn(pairWithIdleSuccessor, [...RE_ELECTED_MASTER, ...POSITIONS]),
     ...rowsOn(pairWithOldFaults, [...EPOCH_FILES, DELAYS_AT_STOP, ...FULL_DISKS]),
   ],

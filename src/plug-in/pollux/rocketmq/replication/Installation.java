@@ -83,7 +83,7 @@ public final class Installation implements BrokerAttachedPlugin {
     }
     broker.getReplicasManager().shutdown();
     PrivateFields.setReplicasManager(broker, new FencingReplicasManager(broker, replication));
-    if (Requirements.comparesPopTimes()) PrivateFields.setEscapeBridge(broker, new TimelessEscapeBridge(broker));
+    if (Requirements.dropsPopMessages()) PrivateFields.setEscapeBridge(broker, new ReviveBridge(broker));
 
     List<PutMessageHook> putHooks = store.getPutMessageHookList();
     putHooks.add(0, new TransactionCheckAbort(gate));

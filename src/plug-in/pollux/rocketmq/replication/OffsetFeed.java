@@ -3,8 +3,10 @@ package pollux.rocketmq.replication;
 import io.netty.channel.ChannelHandlerContext;
 import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import org.apache.rocketmq.broker.BrokerController;
 import org.apache.rocketmq.remoting.protocol.RemotingCommand;
@@ -157,6 +159,9 @@ final class OffsetFeed {
   }
 
   private void answerAwaitedCopies() {
-    awaitedCopies.answer(journal.changeOfAll(epoch.membership.awaited()));
+    Set<Long> copying = new HashSet<>(epoch.membership.awaited());
+    // A slave that has asked earlier in this epoch may have been restarted without the plug-in.
+    copying.removeIf(replication.slaves::isConnectedWithoutPlugIn);
+    awaitedCopies.answer(journal.changeOfAll(copying));
   }
 }

@@ -147,12 +147,8 @@ final class OffsetJournal {
     else changesOfSlaves.put(slaveId, changeOf(cursor));
   }
 
-  /**
-   * The last change that all these members have copied. A member that has never asked does not count, because it may run
-   * without the plug-in. Other slaves are forgotten, because they may return without it.
-   */
+  /** The last change that all these members have copied. A member that has never asked does not count, because it may run without the plug-in. */
   long changeOfAll(Set<Long> members) {
-    changesOfSlaves.keySet().retainAll(members);
-    return changesOfSlaves.values().stream().reduce(lastChange, Math::min);
+    return members.stream().map(id -> changesOfSlaves.getOrDefault(id, lastChange)).reduce(lastChange, Math::min);
   }
 }

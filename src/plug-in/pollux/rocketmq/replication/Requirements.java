@@ -19,13 +19,13 @@ final class Requirements {
   private static final Pattern FAULTY_RELEASES = Pattern.compile("5\\.3\\.[23]");
   /** A re-elected master goes on sending its former epoch on the connections that it has. */
   private static final Pattern RELEASES_WITH_STALE_EPOCH = Pattern.compile("5\\.[1-3]\\.\\d+");
-  /** They do not redeliver a POP message that seems to be newer than its fetch. */
-  private static final Pattern RELEASES_THAT_COMPARE_POP_TIMES = Pattern.compile("5\\.[12]\\.\\d+");
+  /** They need the {@link ReviveBridge}. */
+  private static final Pattern RELEASES_THAT_DROP_POP_MESSAGES = Pattern.compile("5\\.[12]\\.\\d+");
 
   private Requirements() {}
 
-  static boolean comparesPopTimes() {
-    return RELEASES_THAT_COMPARE_POP_TIMES.matcher(release()).matches();
+  static boolean dropsPopMessages() {
+    return RELEASES_THAT_DROP_POP_MESSAGES.matcher(release()).matches();
   }
 
   static boolean sendsStaleEpoch() {

@@ -57,6 +57,12 @@ final class SlaveConnections {
     if (connection != null) connection.fitness.compareAndSet(null, compares ? Fitness.UNPROVEN : Fitness.FIT);
   }
 
+  /** False for a slave without a connection, because the master cannot tell. */
+  boolean isConnectedWithoutPlugIn(long slaveId) {
+    SlaveConnection connection = newestOf(slaveId);
+    return connection != null && connection.fitness.get() == null && !brokersWithPlugIn.contains(slaveId);
+  }
+
   /** A slave without the plug-in cannot be compared, and has to join while the plug-in is being installed or removed. */
   Fitness fitnessOf(SlaveConnection connection) {
     Fitness compared = connection.fitness.get();

@@ -28,6 +28,7 @@ public final class Checks {
       case "offsets" -> {
         for (int seed = 1; seed <= OFFSET_SEEDS; seed++) new OffsetWalk(seed).run();
         OffsetWalk.checkFutureCursor();
+        OffsetWalk.checkJoinedSlave();
       }
       case "progress" -> progress();
       case "queues" -> Outlines.check();

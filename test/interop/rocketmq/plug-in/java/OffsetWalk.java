@@ -85,6 +85,15 @@ final class OffsetWalk {
     if (journal.changeOfAll(MEMBERS) >= journal.lastChange()) throw new AssertionError("a cursor from the future has confirmed a change");
   }
 
+  /** A slave asks before it joins, and may never ask again. */
+  static void checkJoinedSlave() {
+    OffsetJournal journal = new OffsetJournal();
+    journal.copied(2, journal.pageAfter(OffsetJournal.NO_CHANGE, 1, true).cursor);
+    journal.record(Map.of("orders@billing", Map.of(0, 5L)));
+    if (journal.changeOfAll(Set.of(1L)) < journal.lastChange()) throw new AssertionError("a slave is awaited before it has joined");
+    if (journal.changeOfAll(MEMBERS) >= journal.lastChange()) throw new AssertionError("a slave that has just joined is not awaited");
+  }
+
   private static String textOf(Map<String, Map<Integer, Long>> offsets) {
     return offsets.entrySet().stream().filter(row -> !row.getValue().isEmpty()).map(Object::toString).sorted().toList().toString();
   }

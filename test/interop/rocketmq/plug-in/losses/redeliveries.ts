@@ -14,12 +14,14 @@ import {
   popAllQueues,
   popAndDie,
   send,
+  storeNamelessCheckpoint,
   timerProgressMs,
 } from './requests.ts';
 import { SET, type Stage, type StagedRow } from './stage.ts';
 
 /** Long enough for a failover before the first master redelivers anything. */
 const INVISIBLE_MS = 6_000;
+const NEVER_VISIBLE_MS = 3_600_000;
 /** RocketMQ discards a transaction after 15 checks, which begin 6 s after its send and follow each other every second here. */
 const LONGEST_BLOCK_MS = 25_000;
 const REVIVE = { topic: `rmq_sys_REVIVE_LOG_${CLUSTER}`, group: 'CID_RMQ_SYS_REVIVE_GROUP' } as const;
@@ -124,6 +126,18 @@ async function storedDuringPop(stage: Stage): Promise<void> {
     fetched,
     'messages that a POP consumer fetched as they were stored, and did not acknowledge',
   );
+}
+
+/** The store refuses a redelivery only in a race, so the row stores the checkpoint that the broker would store then. */
+async function failedRedelivery(stage: Stage): Promise<void> {
+  const fetched = { topic: 'failed-redelivery', name: 'fetched', count: 1 };
+  await stage.createTopic(fetched.topic);
+  await send(stage.first, fetched);
+  await popAndDie(stage.first, fetched, NEVER_VISIBLE_MS);
+  await storeNamelessCheckpoint(stage.first, REVIVE.topic, fetched.topic);
+  const handler = await stage.startHandler({ topic: fetched.topic, style: 'pop' });
+  await handler.awaitAll(fetched);
+  handler.expectAll(fetched, 'messages whose first redelivery to a POP consumer had failed');
 }
 
 /** Replaces the first master without a restart. */
@@ -266,4 +280,10 @@ export const STORED_DURING_POP: StagedRow = {
   name: 'stored-during-pop',
   what: 'a message that was stored while the POP request that fetched it was being served is delivered again',
   run: storedDuringPop,
+};
+
+export const FAILED_REDELIVERY: StagedRow = {
+  name: 'failed-redelivery',
+  what: 'a redelivery to a POP consumer that has failed once is tried again',
+  run: failedRedelivery,
 };

@@ -118,6 +118,20 @@ export async function popAndDie(master: Broker, batch: Batch, invisibleTime: num
   await ask(master, POP_MESSAGE, popOf(batch, 0, invisibleTime));
 }
 
+/** Stores the checkpoint for the first message of a topic as 5.1.4 does after a failed redelivery: without the broker's name. */
+export async function storeNamelessCheckpoint(
+  master: Broker,
+  reviveTopic: string,
+  topic: string,
+): Promise<void> {
+  const nowMs = Date.now();
+  // The fields of RocketMQ's PopCheckPoint: topic, group, queue, offset, count, acknowledged messages, POP time and invisible time.
+  const checkpoint = { t: topic, c: topic, q: 0, so: 0, n: 1, bm: 0, pt: nowMs, it: 0 };
+  const [request] = sendsOf({ topic: reviveTopic, name: 'checkpoint', count: 1 });
+  const fields = { ...request?.fields, i: `TAGS\x01ck\x02TIMER_DELIVER_MS\x01${nowMs}\x02` };
+  await ask(master, ADMIN_REQUEST.sendMessage, { fields, body: Buffer.from(JSON.stringify(checkpoint)) });
+}
+
 /** Pulls the first queue of a topic for the group with the topic's name, and commits nothing. */
 export async function pullAt(broker: Broker, topic: string, queueOffset: number): Promise<RemotingCommand> {
   const hasSubscription = 4;
