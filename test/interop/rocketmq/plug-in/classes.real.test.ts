@@ -39,7 +39,7 @@ const CHECKS = {
   },
   progress: {
     file: 'replication/OffsetCopier.java',
-    what: 'a replaced master gives up its own progress with transactions',
+    what: 'a slave trusts no offset that its master lacks',
   },
   queues: { file: 'store/QueueOutline.java', what: 'a stale queue differs, and an expired one does not' },
   fault: { file: 'replication/OwnFault.java', what: 'a broker still reports its fault after a restart' },
@@ -93,6 +93,11 @@ const BUGS: Readonly<Record<string, SourceBug>> = {
   'queues with equal ends are equal': { check: 'queues', from: 'one == other || ', to: 'true || ' },
   'a queue may lack its first entries': { check: 'queues', from: '!lacksEarlierEntry', to: 'true' },
   'a restart clears a fault': { check: 'fault', from: '!Files.exists(file)', to: 'file != null' },
+  "a deleted topic's offset is trusted": {
+    check: 'progress',
+    from: '? offset : 0L',
+    to: '? offset : offset',
+  },
   "an application's offsets are dropped too": {
     check: 'progress',
     from: ' + MixAll.CID_RMQ_SYS_PREFIX',

@@ -19,6 +19,7 @@ import {
 } from './losses/redeliveries.ts';
 import { QUICK_REDELIVERY, rowsOn, setPlan } from './losses/stage.ts';
 import {
+  OFFSET_OF_DELETED_TOPIC,
   PROMOTED_IN_PADDING,
   RECREATED_TOPIC,
   REPLACED_IN_PADDING,
@@ -71,7 +72,13 @@ const ALWAYS_RUN = [
 
 testRows(
   [
-    ...rowsOn(redeliveringPair, [BLOCKED_SUCCESSOR, UNCONFIRMED_RETRIES, RECREATED_TOPIC, UNCOPIED_TOPICS]),
+    ...rowsOn(redeliveringPair, [
+      BLOCKED_SUCCESSOR,
+      UNCONFIRMED_RETRIES,
+      RECREATED_TOPIC,
+      OFFSET_OF_DELETED_TOPIC,
+      UNCOPIED_TOPICS,
+    ]),
     ...rowsOn(quietPair, [
       TRUNCATED_TAIL,
       UNCONFIRMED_GROUP,

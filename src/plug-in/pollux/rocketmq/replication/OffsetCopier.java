@@ -2,8 +2,10 @@ package pollux.rocketmq.replication;
 
 import java.util.Collections;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.OptionalLong;
+import java.util.Set;
 import java.util.function.LongSupplier;
 import org.apache.rocketmq.broker.BrokerController;
 import org.apache.rocketmq.broker.offset.ConsumerOffsetManager;
@@ -54,8 +56,8 @@ final class OffsetCopier extends SlaveLoop {
   /** Null between two sweeps. */
   private String sweepCursor;
   private long sweepDueAtMs = MasterEpoch.monotonicMs() + SWEEP_PERIOD_MS;
-  /** The progress of the master's own groups on the pages so far. Null unless the whole table is being copied. */
-  private Map<String, Map<Integer, Long>> progressOfMaster;
+  /** The queues of each subscription on the pages so far. Null unless the whole table is being copied. */
+  private Map<String, Set<Integer>> queuesOfMaster;
   private volatile boolean hasCopiedAll;
   private volatile boolean mustBeginAgain;
   private volatile boolean hasStockMaster;
@@ -153,46 +155,45 @@ final class OffsetCopier extends SlaveLoop {
   private synchronized void applyChanges(RemotingCommand answer) {
     if (isStopped()) return;
     if (Processors.fieldOf(answer, BEGINS_WHOLE_TABLE) != null) {
-      progressOfMaster = new HashMap<>();
+      queuesOfMaster = new HashMap<>();
       ServiceProgress.adopt(answer, broker);
       // A reset from this broker's time as master would override the copied offsets once it is the master again.
       PrivateFields.pendingResetsOf(broker.getConsumerOffsetManager()).clear();
     }
     Map<String, ? extends Map<Integer, Long>> copied = offsetsIn(answer);
-    boolean hasNewOffset = apply(copied);
+    boolean hasAddedOrRemoved = apply(copied);
     ConsumerOffsetManager own = broker.getConsumerOffsetManager();
-    if (progressOfMaster == null) {
-      // As at the master, a group's first offset has to survive a crash.
-      if (hasNewOffset) own.persist();
+    if (queuesOfMaster == null) {
+      // As at the master, a group's first offset and a deleted topic's lack of offsets have to survive a crash.
+      if (hasAddedOrRemoved) own.persist();
       return;
     }
-    copied.forEach((subscription, offsets) -> {
-      if (isOwnProgress(subscription)) progressOfMaster.computeIfAbsent(subscription, unused -> new HashMap<>()).putAll(offsets);
-    });
+    copied.forEach((subscription, offsets) -> queuesOfMaster.computeIfAbsent(subscription, unused -> new HashSet<>()).addAll(offsets.keySet()));
     if (!isLastPage(answer)) return;
-    dropOwnProgress(own.getOffsetTable(), progressOfMaster);
+    distrustOthers(own.getOffsetTable(), queuesOfMaster);
     own.persist();
-    progressOfMaster = null;
+    queuesOfMaster = null;
     hasCopiedAll = true;
   }
 
-  /** Returns whether the slave got an offset for a group and queue that had none. */
+  /** Returns whether the slave has got an offset for a group and queue that had none, or has lost one. */
   private boolean apply(Map<String, ? extends Map<Integer, Long>> copied) {
     ConsumerOffsetManager own = broker.getConsumerOffsetManager();
-    boolean hasNewOffset = false;
+    boolean hasAddedOrRemoved = false;
     for (Map.Entry<String, ? extends Map<Integer, Long>> row : copied.entrySet()) {
       String[] topicAndGroup = row.getKey().split(ConsumerOffsetManager.TOPIC_GROUP_SEPARATOR, 2);
       for (Map.Entry<Integer, Long> change : row.getValue().entrySet()) {
         Map<Integer, Long> known = own.getOffsetTable().get(row.getKey());
         if (change.getValue() == OffsetJournal.REMOVED) {
           if (known != null) remove(row.getKey(), known, change.getKey());
+          hasAddedOrRemoved = true;
           continue;
         }
-        hasNewOffset |= known == null || !known.containsKey(change.getKey());
+        hasAddedOrRemoved |= known == null || !known.containsKey(change.getKey());
         own.commitOffset(master.address, topicAndGroup[1], topicAndGroup[0], change.getKey(), change.getValue());
       }
     }
-    return hasNewOffset;
+    return hasAddedOrRemoved;
   }
 
   private void remove(String subscription, Map<Integer, Long> offsets, int queue) {
@@ -205,15 +206,17 @@ final class OffsetCopier extends SlaveLoop {
   }
 
   /**
-   * A broker's own groups, such as the one that checks transactions, advance on messages that a replaced master has
-   * truncated. So such an offset is removed if the master lacks it. An application's offsets stay, because a group without
-   * an offset would start at the end of its queues.
+   * Deals with the offsets that the master lacks. A broker's own groups, such as the one that checks transactions, advance on
+   * messages that a replaced master has truncated, so their offsets are removed.
+   *
+   * <p>An application's offset may count the messages of a deleted topic. But after an unsafe election it may be the group's only
+   * one, and a group without an offset begins at the end of its queue. So it goes back to the start, where it skips nothing.
    */
-  static void dropOwnProgress(Map<String, ? extends Map<Integer, Long>> own, Map<String, ? extends Map<Integer, Long>> ofMaster) {
+  static void distrustOthers(Map<String, ? extends Map<Integer, Long>> own, Map<String, Set<Integer>> queuesOfMaster) {
     own.forEach((subscription, offsets) -> {
-      if (!isOwnProgress(subscription)) return;
-      Map<Integer, Long> kept = ofMaster.get(subscription);
-      offsets.keySet().retainAll(kept == null ? Collections.emptySet() : kept.keySet());
+      Set<Integer> copied = queuesOfMaster.getOrDefault(subscription, Collections.emptySet());
+      if (isOwnProgress(subscription)) offsets.keySet().retainAll(copied);
+      else offsets.replaceAll((queue, offset) -> copied.contains(queue) ? offset : 0L);
     });
   }
 }

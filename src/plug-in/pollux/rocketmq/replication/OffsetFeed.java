@@ -95,12 +95,13 @@ final class OffsetFeed {
     boolean isNewEpoch = epoch != replication.masterEpoch();
     if (isNewEpoch) changeEpoch();
     if (epoch == null) return;
-    boolean hasNewOffset = journal.record(broker.getConsumerOffsetManager().getOffsetTable());
+    boolean hasAddedOrRemoved = journal.record(broker.getConsumerOffsetManager().getOffsetTable());
     List<Runnable> due = new ArrayList<>(waitingRequests.values());
     waitingRequests.clear();
     due.forEach(Runnable::run);
-    // RocketMQ writes its file every 5 s. After a crash, an older offset repeats messages, but a missing one skips them.
-    if (hasNewOffset && !isNewEpoch) broker.getConsumerOffsetManager().persist();
+    // RocketMQ writes its file every 5 s. After a crash, an older offset repeats messages. But a missing one skips them, and
+    // so does one that counts the messages of a deleted topic.
+    if (hasAddedOrRemoved && !isNewEpoch) broker.getConsumerOffsetManager().persist();
     answerAwaitedCopies();
   }
 

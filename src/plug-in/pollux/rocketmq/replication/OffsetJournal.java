@@ -56,30 +56,29 @@ final class OffsetJournal {
   private final Map<Long, Long> changesOfSlaves = new HashMap<>();
   private long lastChange = NO_CHANGE + 1;
 
-  /** Records how the broker's table has changed. Returns whether it has an offset for a group and queue that had none. */
+  /** Records how the broker's table has changed. Returns whether an offset was added or removed, and not only moved. */
   boolean record(Map<String, ? extends Map<Integer, Long>> table) {
-    entries.entrySet().removeIf(known -> {
+    boolean hasAddedOrRemoved = entries.entrySet().removeIf(known -> {
       if (table.containsKey(known.getKey())) return false;
       known.getValue().values().forEach(this::recordRemoval);
       return true;
     });
-    boolean hasNewOffset = false;
     for (Map.Entry<String, ? extends Map<Integer, Long>> row : table.entrySet()) {
-      hasNewOffset |= record(row.getKey(), row.getValue());
+      hasAddedOrRemoved |= record(row.getKey(), row.getValue());
     }
-    return hasNewOffset;
+    return hasAddedOrRemoved;
   }
 
   private boolean record(String subscription, Map<Integer, Long> offsets) {
     Map<Integer, Entry> known = entries.computeIfAbsent(subscription, unused -> new HashMap<>());
-    boolean hasNewOffset = false;
+    boolean hasAddedOrRemoved = false;
     int seen = 0;
     for (Map.Entry<Integer, Long> current : offsets.entrySet()) {
       Entry entry = known.get(current.getKey());
       if (entry == null) {
         entry = new Entry(subscription, current.getKey());
         known.put(entry.queue, entry);
-        hasNewOffset = true;
+        hasAddedOrRemoved = true;
       }
       if (entry.offset != current.getValue()) recordChange(entry, current.getValue());
       seen++;
@@ -88,8 +87,9 @@ final class OffsetJournal {
       List<Entry> removed = new ArrayList<>(known.values());
       removed.removeIf(entry -> offsets.containsKey(entry.queue));
       for (Entry entry : removed) recordRemoval(known.remove(entry.queue));
+      hasAddedOrRemoved = true;
     }
-    return hasNewOffset;
+    return hasAddedOrRemoved;
   }
 
   private void recordChange(Entry entry, long offset) {

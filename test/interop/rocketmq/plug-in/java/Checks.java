@@ -4,6 +4,7 @@ import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.Objects;
+import java.util.Set;
 import java.util.stream.Collectors;
 import org.apache.rocketmq.common.message.MessageExt;
 import org.apache.rocketmq.remoting.protocol.EpochEntry;
@@ -113,8 +114,8 @@ public final class Checks {
     for (String subscription : new String[] {transactions, revivals, "orders@billing"}) {
       own.put(subscription, new HashMap<>(Map.of(0, 5L, 1, 5L)));
     }
-    OffsetCopier.dropOwnProgress(own, Map.of(revivals, Map.of(1, 3L)));
-    expect(Map.of(transactions, Map.of(), revivals, Map.of(1, 5L), "orders@billing", Map.of(0, 5L, 1, 5L)), own);
+    OffsetCopier.distrustOthers(own, Map.of(revivals, Set.of(1), "orders@billing", Set.of(1)));
+    expect(Map.of(transactions, Map.of(), revivals, Map.of(1, 5L), "orders@billing", Map.of(0, 0L, 1, 5L)), own);
   }
 
   private static void fault(Path store) {

@@ -1,7 +1,7 @@
 /** A slave has every offset of its master's log, but its files hide messages or hold others. */
 import { must } from '../../../../../src/core/primitives/assert.ts';
 import { eventually } from '../../../../support/eventually.ts';
-import { BROKER_PORT } from '../../broker.ts';
+import { BROKER_PORT, type Broker } from '../../broker.ts';
 import { CLUSTER } from '../../ground.ts';
 import {
   awaitQueueEnd,
@@ -14,10 +14,16 @@ import {
   sendUnconfirmed,
 } from './requests.ts';
 import { LOG_FILE_BYTES, SET, type Stage, type StagedRow } from './stage.ts';
-import { epochsOf, leaveHole } from './store-files.ts';
+import { epochsOf, leaveHole, readOffsetsFile, writeOffsetsFile } from './store-files.ts';
 
 /** The slave needs 15 s for the padding over this line. */
 const NARROW_KILOBITS = 500;
+
+/** mqadmin tells only the master. */
+async function deleteWithMqadmin({ agent, ground }: Stage, topic: string): Promise<void> {
+  const printed = await agent.mqadmin('deleteTopic', '-n', ground.nameServers, '-c', CLUSTER, '-t', topic);
+  if (!printed.includes('from NameServer success')) throw new Error(`mqadmin printed: ${printed}`);
+}
 
 async function recreatedTopic(stage: Stage): Promise<void> {
   const { first, second, ground } = stage;
@@ -27,17 +33,7 @@ async function recreatedTopic(stage: Stage): Promise<void> {
   await stage.createTopic(topic);
   await send(first, deleted);
   await awaitQueueEnd(second, topic, deleted.count);
-  // mqadmin tells only the master.
-  const printed = await stage.agent.mqadmin(
-    'deleteTopic',
-    '-n',
-    ground.nameServers,
-    '-c',
-    CLUSTER,
-    '-t',
-    topic,
-  );
-  if (!printed.includes('from NameServer success')) throw new Error(`mqadmin printed: ${printed}`);
+  await deleteWithMqadmin(stage, topic);
   await createTopic(first, topic);
   await send(first, fresh);
   await ground.whole();
@@ -46,6 +42,44 @@ async function recreatedTopic(stage: Stage): Promise<void> {
   await handler.readToEnd(second);
   handler.expectAll(fresh, 'messages of a topic that was deleted and created again before a failover');
   handler.expectNone(deleted, 'messages of the deleted topic');
+}
+
+/** A slave's file of offsets is older than its log, as when the slave has crashed right after it copied a deletion. */
+async function offsetOfDeletedTopic(stage: Stage): Promise<void> {
+  const { first, second, findings } = stage;
+  const topic = 'offset-outlives';
+  const deleted = { topic, name: 'deleted', count: 100 };
+  const fresh = { topic, name: 'fresh', count: 50 };
+  const hasOffset = (broker: Broker): boolean => readOffsetsFile(broker).includes(`"${topic}@${topic}"`);
+  await stage.createTopic(topic);
+  await send(first, deleted);
+  const earlier = await stage.startHandler({ topic });
+  let olderFile = '';
+  await eventually('the slave has stored the offset', () => {
+    olderFile = readOffsetsFile(second);
+    return olderFile.replace(/[\s"]/g, '').includes(`${topic}@${topic}:{0:${deleted.count}}`);
+  });
+  await earlier.close();
+  await deleteWithMqadmin(stage, topic);
+  for (const broker of [first, second])
+    findings.expect(
+      !hasOffset(broker),
+      `a crash of ${broker.name} would bring the deleted topic's offset back`,
+    );
+
+  await createTopic(first, topic);
+  await send(first, fresh);
+  await awaitQueueEnd(second, topic, fresh.count);
+  await second.kill();
+  writeOffsetsFile(second, olderFile);
+  await stage.awaitMembers(1);
+  // A master tells a slave of the removals in its own epoch only.
+  await first.stop();
+  await stage.repair();
+  await stage.failOver();
+  const handler = await stage.startHandler({ topic });
+  await handler.readToEnd(second);
+  handler.expectAll(fresh, "messages of a new topic, whose successor had kept the deleted topic's offset");
 }
 
 /** The cut stretches the second for which a slave has a new topic's messages, but not its settings. */
@@ -194,6 +228,12 @@ async function replacedWithHole(stage: Stage): Promise<void> {
   await stage.elect(first);
   await stage.awaitWrites(first);
 }
+
+export const OFFSET_OF_DELETED_TOPIC: StagedRow = {
+  name: 'offset-of-deleted-topic',
+  what: "a crash does not bring back a deleted topic's offsets, at which a group would skip the new topic's messages",
+  run: offsetOfDeletedTopic,
+};
 
 export const RECREATED_TOPIC: StagedRow = {
   name: 'loss-in-recreated-topic',

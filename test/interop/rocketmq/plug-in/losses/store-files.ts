@@ -1,5 +1,13 @@
 /** A broker's files. A running broker maps them into its memory, so it sees a change at once. */
-import { closeSync, openSync, readdirSync, readFileSync, utimesSync, writeSync } from 'node:fs';
+import {
+  closeSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  utimesSync,
+  writeFileSync,
+  writeSync,
+} from 'node:fs';
 import { basename, join } from 'node:path';
 import type { Broker } from '../../broker.ts';
 
@@ -52,3 +60,19 @@ export function ageLog(broker: Broker): void {
 /** The lines of the broker's epoch file, as `EPOCH-START`. */
 export const epochsOf = (broker: Broker): readonly string[] =>
   readFileSync(join(broker.storeDirectory, 'epochFileCheckpoint'), 'utf8').match(/^\d+-\d+$/gm) ?? [];
+
+const offsetsFileOf = (broker: Broker): string =>
+  join(broker.storeDirectory, 'config', 'consumerOffset.json');
+
+/** The consumer offsets with which the broker would start. The text is empty at the moment at which the broker replaces the file. */
+export function readOffsetsFile(broker: Broker): string {
+  try {
+    return readFileSync(offsetsFileOf(broker), 'utf8');
+  } catch (error) {
+    if (String(error).includes('ENOENT')) return '';
+    throw error;
+  }
+}
+
+export const writeOffsetsFile = (broker: Broker, text: string): void =>
+  writeFileSync(offsetsFileOf(broker), text);
