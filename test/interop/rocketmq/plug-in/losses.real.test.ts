@@ -11,6 +11,7 @@ import {
   BLOCKED_SUCCESSOR,
   DELAYS_AT_STOP,
   FAILED_REDELIVERY,
+  OVERDUE_TIMER,
   RE_ELECTED_MASTER,
   REVIVE_SCAN_MS,
   SPREAD_DELAYS_S,
@@ -24,6 +25,7 @@ import {
   RECREATED_TOPIC,
   REPLACED_IN_PADDING,
   REPLACED_WITH_HOLE,
+  RESET_OF_DELETED_TOPIC,
   TRUNCATED_TAIL,
   UNCOPIED_TOPICS,
 } from './losses/stale-files.ts';
@@ -35,7 +37,8 @@ const RELEASE_WITH_OLD_FAULTS = '5.3.1';
 const redeliveringPair: GroundPlanner = () => setPlan(() => QUICK_REDELIVERY);
 const quietPair: GroundPlanner = () => setPlan(() => ({}));
 const quietThree: GroundPlanner = () => setPlan(() => ({}), { idcs: ['idc-a', 'idc-a', 'idc-b'] });
-const oldestPair: GroundPlanner = () => setPlan(() => QUICK_REDELIVERY, { version: 'older' });
+const oldestPair: GroundPlanner = () =>
+  setPlan(() => ({ ...QUICK_REDELIVERY, useServerSideResetOffset: true }), { version: 'older' });
 
 /** The second broker neither redelivers nor checks, which makes "elected again at once" independent of the machine's speed. */
 const pairWithIdleSuccessor: GroundPlanner = () =>
@@ -89,8 +92,13 @@ testRows(
       DAMAGED_MASTER,
     ]),
     ...rowsOn(quietThree, [REPLACED_IN_PADDING, ...ON_THREE_BROKERS]),
-    ...rowsOn(oldestPair, [PROMOTED_IN_PADDING, STORED_DURING_POP, FAILED_REDELIVERY]),
-    ...rowsOn(pairWithIdleSuccessor, [...RE_ELECTED_MASTER, ...POSITIONS]),
+    ...rowsOn(oldestPair, [
+      PROMOTED_IN_PADDING,
+      STORED_DURING_POP,
+      FAILED_REDELIVERY,
+      RESET_OF_DELETED_TOPIC,
+    ]),
+    ...rowsOn(pairWithIdleSuccessor, [OVERDUE_TIMER, ...RE_ELECTED_MASTER, ...POSITIONS]),
     ...rowsOn(pairWithOldFaults, [...EPOCH_FILES, DELAYS_AT_STOP, ...FULL_DISKS]),
   ],
   ({ name }) => (ALWAYS_RUN.includes(name) ? {} : long('rocketmq')),

@@ -115,6 +115,7 @@ final class ConsentHAService extends AutoSwitchHAService {
     // The slaves now compare their copies with this one.
     fault.clear();
     begin(masterEpoch);
+    ServiceProgress.startTimers(broker);
     return true;
   }
 

@@ -42,6 +42,14 @@ final class ConsumerPositions {
     Processors.intercept(broker, this::pull, RequestCode.PULL_MESSAGE, RequestCode.LITE_PULL_MESSAGE);
     Processors.intercept(broker, this::pop, RequestCode.POP_MESSAGE);
     Processors.intercept(broker, this::commit, RequestCode.UPDATE_CONSUMER_OFFSET);
+    Processors.intercept(broker, this::query, RequestCode.QUERY_CONSUMER_OFFSET);
+  }
+
+  /** A consumer asks a slave while its route has no master. A returning broker may still have the offsets of a deleted topic. */
+  private RemotingCommand query(ChannelHandlerContext connection, RemotingCommand request, Processors.Stock stock) throws Exception {
+    Following following = replication.following();
+    boolean isCurrent = replication.masterEpoch() != null || (following != null && !following.offsets.awaitsFirstCopy());
+    return isCurrent ? stock.processor.processRequest(connection, request) : HeldAnswer.refusal("This broker has not copied its master's offsets yet.");
   }
 
   private RemotingCommand pull(ChannelHandlerContext connection, RemotingCommand request, Processors.Stock stock) throws Exception {

@@ -12,6 +12,7 @@ import org.apache.rocketmq.remoting.RPCHook;
 import org.apache.rocketmq.remoting.netty.NettyRemotingClient;
 import org.apache.rocketmq.store.DefaultMessageStore;
 import org.apache.rocketmq.store.MessageStore;
+import org.apache.rocketmq.store.config.BrokerRole;
 import org.apache.rocketmq.store.hook.PutMessageHook;
 import org.apache.rocketmq.store.plugin.MessageStorePluginContext;
 import pollux.rocketmq.store.BrokerStore;
@@ -66,6 +67,8 @@ public final class Installation implements BrokerAttachedPlugin {
       BrokerController broker = PrivateFields.brokerOf(context);
       Requirements.checkRelease(broker);
       Requirements.checkSettings(broker, plugIn);
+      // The file may call this broker the master. Its timer store would then take up timers before it may deliver them.
+      broker.getMessageStoreConfig().setBrokerRole(BrokerRole.SLAVE);
       Installation installation = new Installation(broker, store);
       PrivateFields.setHaService(store.getCommitLog().getMessageStore(), installation.replication);
       broker.getBrokerAttachedPlugins().add(installation);
@@ -105,6 +108,7 @@ public final class Installation implements BrokerAttachedPlugin {
   public void start() {
     new ConfirmedAnswers(replication, offsets, comparison, metadata).installIn(broker);
     new ConsumerPositions(broker, replication, offsets, brokerStore).install();
+    GroupMembers.installIn(broker);
     topicDeletion.install();
     new RollbackCheck(broker).install();
     clientSends.installIn(broker);

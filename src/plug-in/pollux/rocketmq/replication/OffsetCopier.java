@@ -75,6 +75,11 @@ final class OffsetCopier extends SlaveLoop {
     return !mustBeginAgain && hasCopiedAll;
   }
 
+  /** False under a master without the plug-in, which offers no such copy. */
+  boolean awaitsFirstCopy() {
+    return !hasStockMaster && !hasCopiedAll();
+  }
+
   /** Null until the master has answered. */
   MetadataOffer metadataOffer() {
     return metadataOffer;

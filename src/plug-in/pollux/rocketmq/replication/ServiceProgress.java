@@ -5,10 +5,12 @@ import java.util.stream.Collectors;
 import org.apache.rocketmq.broker.BrokerController;
 import org.apache.rocketmq.broker.offset.ConsumerOffsetManager;
 import org.apache.rocketmq.broker.processor.PopReviveService;
+import org.apache.rocketmq.broker.transaction.queue.TransactionalMessageServiceImpl;
 import org.apache.rocketmq.common.MixAll;
 import org.apache.rocketmq.common.PopAckConstants;
 import org.apache.rocketmq.remoting.protocol.RemotingCommand;
 import org.apache.rocketmq.store.timer.TimerCheckpoint;
+import org.apache.rocketmq.store.timer.TimerMessageStore;
 import pollux.rocketmq.store.BrokerStore;
 import pollux.rocketmq.store.QueueName;
 
@@ -53,6 +55,8 @@ final class ServiceProgress {
     timers.setLastReadTimeMs(Processors.numberOf(answer, TIMER_READ_TIME));
     timers.setMasterTimerQueueOffset(Processors.numberOf(answer, TIMER_QUEUE_OFFSET));
     slave.getTimerMessageStore().syncLastReadTimeMs();
+    // The slave may now join, so a crash must not bring its own progress back.
+    timers.flush();
   }
 
   /** Called during a promotion, when the consume queues are complete and before the services start. */
@@ -61,18 +65,47 @@ final class ServiceProgress {
     for (PopReviveService service : broker.getAckMessageProcessor().getPopReviveServices()) {
       PrivateFields.setReviveOffset(service, NO_OFFSET);
     }
-    broker.getConsumerOffsetManager().getOffsetTable().forEach((subscription, offsets) -> {
-      String[] topicAndGroup = subscription.split(ConsumerOffsetManager.TOPIC_GROUP_SEPARATOR, 2);
-      if (topicAndGroup.length == 2) limitToQueues(broker, store, topicAndGroup[0], topicAndGroup[1], offsets);
-    });
+    // These notes say which transactions are finished, and their commits may have been truncated since.
+    if (broker.getTransactionalMessageService() instanceof TransactionalMessageServiceImpl) {
+      ((TransactionalMessageServiceImpl) broker.getTransactionalMessageService()).getDeleteContext().clear();
+    }
+    ConsumerOffsetManager offsets = broker.getConsumerOffsetManager();
+    boolean hasLowered = false;
+    for (Map.Entry<String, ? extends Map<Integer, Long>> row : offsets.getOffsetTable().entrySet()) {
+      String[] topicAndGroup = row.getKey().split(ConsumerOffsetManager.TOPIC_GROUP_SEPARATOR, 2);
+      if (topicAndGroup.length == 2) hasLowered |= limitToQueues(broker, store, topicAndGroup[0], topicAndGroup[1], row.getValue());
+    }
+    // After a crash, the queue may have outgrown the old offset.
+    if (hasLowered) offsets.persist();
   }
 
-  /** After an unsafe election, a copied offset can lie beyond its queue's end. The group would skip the next messages. */
-  private static void limitToQueues(BrokerController broker, BrokerStore store, String topic, String group, Map<Integer, Long> offsets) {
+  /**
+   * Called last in a promotion, right before RocketMQ changes the role. A master's timer store takes up new timers at once, but
+   * delivers an overdue one only if it has been told to deliver. Otherwise it files that timer under a time that it has passed.
+   */
+  static void startTimers(BrokerController broker) {
+    TimerMessageStore timers = broker.getTimerMessageStore();
+    if (timers == null) return;
+    timers.syncLastReadTimeMs();
+    timers.setShouldRunningDequeue(true);
+  }
+
+  /**
+   * After an unsafe election, or the deletion of a topic, an offset can lie beyond its queue's end. The group would skip the next
+   * messages. Returns whether an offset was lowered.
+   */
+  private static boolean limitToQueues(BrokerController broker, BrokerStore store, String topic, String group, Map<Integer, Long> offsets) {
     // The offsets of a static topic count across brokers, and a light message queue has offsets of its own.
-    if (MixAll.isLmq(topic) || broker.getTopicQueueMappingManager().getTopicQueueMapping(topic) != null) return;
+    if (MixAll.isLmq(topic) || broker.getTopicQueueMappingManager().getTopicQueueMapping(topic) != null) return false;
     // The revive services commit their last entry, and all other readers commit their next one.
     long slack = PopAckConstants.REVIVE_GROUP.equals(group) ? 1 : 0;
-    offsets.replaceAll((id, offset) -> Math.min(offset, store.queues.entriesOf(new QueueName(topic, id)).endIndex() - slack));
+    boolean hasLowered = false;
+    for (Map.Entry<Integer, Long> offset : offsets.entrySet()) {
+      long highest = store.queues.entriesOf(new QueueName(topic, offset.getKey())).endIndex() - slack;
+      if (offset.getValue() <= highest) continue;
+      offset.setValue(highest);
+      hasLowered = true;
+    }
+    return hasLowered;
   }
 }

@@ -38,7 +38,7 @@ final class StalePositions {
 
   /** Returns the answer that moves the consumer back, or null if the pull may be served. */
   RemotingCommand checkPull(MasterEpoch epoch, Channel connection, ConsumerRequest pull) {
-    if (isBeyondQueueEnd(pull)) return movedTo(highestValidPosition(pull), pull);
+    if (isBeyondQueueEnd(pull, "queueOffset")) return movedTo(highestValidPosition(pull), pull);
     String cause = causeOfCheck(epoch, pull);
     if (cause == null) return null;
     if (connection.attr(CHECKED).get() == null) connection.attr(CHECKED).setIfAbsent(new ConcurrentHashMap<>());
@@ -56,13 +56,14 @@ final class StalePositions {
    * A slave's dispatcher can be ahead of its master's, so a consumer can come from there with such a position. RocketMQ would
    * move the consumer to the queue's end, and the consumer would commit that offset and drop its unfinished messages.
    */
-  private boolean isBeyondQueueEnd(ConsumerRequest pull) {
-    long end = store.queues.entriesOf(pull.queue()).endIndex();
+  private boolean isBeyondQueueEnd(ConsumerRequest request, String positionField) {
+    long end = store.queues.entriesOf(request.queue()).endIndex();
     // The end is also 0 for a queue that the store has not opened yet. If it really is empty, RocketMQ's own answer is right.
-    return end > 0 && Processors.numberOf(pull.command, "queueOffset") > end && isOfApplication(pull);
+    return end > 0 && Processors.numberOf(request.command, positionField) > end && isOfApplication(request);
   }
 
   boolean isStaleCommit(MasterEpoch epoch, Channel connection, ConsumerRequest commit) {
+    if (isBeyondQueueEnd(commit, "commitOffset")) return true;
     String cause = causeOfCheck(epoch, commit);
     if (cause == null || cause.equals(checkedByHost.get(hostOf(connection) + keyOf(commit)))) return false;
     Map<String, String> checked = connection.attr(CHECKED).get();

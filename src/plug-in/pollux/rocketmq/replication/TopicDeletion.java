@@ -9,6 +9,7 @@ import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
 import org.apache.rocketmq.broker.BrokerController;
+import org.apache.rocketmq.broker.offset.ConsumerOffsetManager;
 import org.apache.rocketmq.common.MixAll;
 import org.apache.rocketmq.common.message.MessageExt;
 import org.apache.rocketmq.common.topic.TopicValidator;
@@ -86,6 +87,7 @@ final class TopicDeletion implements Processors.Interceptor, PutMessageHook {
       // The tombstones come first. Once a topic is deleted, a producer can create it again, and its messages must follow them.
       isRecorded = writeTombstones(topics);
       answer = stock.processor.processRequest(connection, request);
+      forgetResets(topics);
       // Which retry topics of POP consumers the broker deletes too depends on its release and its settings.
       retryTopics.removeAll(retryTopicsOf(topics));
       isRecorded &= writeTombstones(retryTopics);
@@ -130,6 +132,14 @@ final class TopicDeletion implements Processors.Interceptor, PutMessageHook {
     }
     rememberAtLogEnd(topics);
     return isRecorded;
+  }
+
+  /** Older releases keep a reset that no consumer has fetched yet, and would apply it to a new topic of that name. */
+  private void forgetResets(List<String> topics) {
+    Set<?> subscriptions = PrivateFields.pendingResetsOf(broker.getConsumerOffsetManager()).keySet();
+    for (String topic : topics) {
+      subscriptions.removeIf(subscription -> subscription.toString().startsWith(topic + ConsumerOffsetManager.TOPIC_GROUP_SEPARATOR));
+    }
   }
 
   private void rememberAtLogEnd(Collection<String> topics) {

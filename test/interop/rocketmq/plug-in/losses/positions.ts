@@ -3,8 +3,19 @@ import { RESPONSE } from '../../../../../src/rocketmq/wire/codes.ts';
 import { eventually } from '../../../../support/eventually.ts';
 import { BROKER_PORT } from '../../broker.ts';
 import type { Settings } from '../../ground.ts';
-import { awaitOffset, awaitQueueEnd, changeSetting, extentOf, pullAt, send } from './requests.ts';
-import { LOG_FILE_BYTES, SET, SLAVE_TIMEOUT_MS, type Stage, type StagedRow } from './stage.ts';
+import {
+  awaitOffset,
+  awaitQueueEnd,
+  changeSetting,
+  commitOneWay,
+  createTopic,
+  extentOf,
+  pullAt,
+  queryOffset,
+  registerAgain,
+  send,
+} from './requests.ts';
+import { LOG_FILE_BYTES, SET, type Stage, type StagedRow } from './stage.ts';
 import { ageLog } from './store-files.ts';
 
 /** From a minute after its start, a broker deletes old files at once. By default it does so only at four in the morning. */
@@ -15,6 +26,9 @@ export const PROMPT_EXPIRY: Settings = {
 
 /** The master holds a pull for 3 s, and the consumer repeats a refused one after 3 s. A second pull is served within this time, if at all. */
 const SECOND_PULL_MS = 8_000;
+
+/** A broker drops a connection without heartbeats after two minutes. */
+const BEFORE_EXPIRY_MS = 60_000;
 
 /** A broker starts a group without offsets at the queue's first message, unless some of the queue's messages have expired. */
 async function expireFirstMessage(stage: Stage, topic: string): Promise<void> {
@@ -121,6 +135,11 @@ async function beyondQueueEnd(stage: Stage): Promise<void> {
   await send(stage.first, unfinished);
   await awaitQueueEnd(stage.first, topic, end);
 
+  const committed = await commitOneWay(stage.first, topic, end + 1);
+  stage.findings.expect(
+    committed === finished.count,
+    `the master takes the offset ${committed} in a queue of ${end} messages`,
+  );
   const answer = await pullAt(stage.first, topic, end + 1);
   const movedTo = Number(answer.fields.get('nextBeginOffset'));
   stage.findings.expect(
@@ -129,14 +148,36 @@ async function beyondQueueEnd(stage: Stage): Promise<void> {
   );
 }
 
+async function leakedConnection(stage: Stage): Promise<void> {
+  const { first } = stage;
+  const topic = 'leaked-connection';
+  const later = { topic, name: 'later', count: 10, queue: 1 };
+  await stage.createTopic(topic);
+  const handler = await stage.startHandler({ topic });
+  await handler.awaitQueue();
+  const close = await registerAgain(first, topic);
+  try {
+    // The queue is new, so the consumer reads it only if it takes the queue in a rebalance.
+    await createTopic(first, topic, later.queue + 1);
+    await send(first, later);
+    await handler.awaitAll(later, BEFORE_EXPIRY_MS);
+    handler.expectAll(
+      later,
+      'messages in the second queue of a consumer that the broker knows on two connections',
+    );
+  } finally {
+    close();
+  }
+}
+
 async function withoutRole(stage: Stage): Promise<void> {
   const { first, ground } = stage;
   const topic = 'without-role';
   await stage.createTopic(topic);
   await send(first, { topic, name: 'earlier', count: 5 });
   await awaitQueueEnd(first, topic, 5);
-  // Any change of a setting writes the master's role into its configuration file, so it starts as if it still were the master.
-  await changeSetting(first, 'slaveTimeout', SLAVE_TIMEOUT_MS);
+  // Without this setting, RocketMQ itself refuses the pull. Any change also writes the master's id into the configuration file.
+  await changeSetting(first, 'slaveReadEnable', true);
   await stage.failOver();
   await ground.sites.cut(
     first.name,
@@ -144,6 +185,11 @@ async function withoutRole(stage: Stage): Promise<void> {
   );
   await first.start();
 
+  const position = await queryOffset(first, topic);
+  stage.findings.expect(
+    position.code === RESPONSE.systemError,
+    `a replaced master without a role answers a consumer's question for its offset with ${position.code}`,
+  );
   const answer = await pullAt(first, topic, 0);
   stage.findings.expect(
     answer.code === RESPONSE.systemError && answer.remark?.includes('has no role') === true,
@@ -172,6 +218,11 @@ export const POSITIONS: readonly StagedRow[] = [
     name: 'position-beyond-the-end',
     what: "a consumer that is ahead of its master's queue goes back to its committed offset, and so keeps its unfinished messages",
     run: beyondQueueEnd,
+  },
+  {
+    name: 'leaked-connection',
+    what: 'a consumer that has left a connection behind still reads all its queues',
+    run: leakedConnection,
   },
   {
     name: 'pull-without-role',

@@ -17,7 +17,8 @@ import {
   storeNamelessCheckpoint,
   timerProgressMs,
 } from './requests.ts';
-import { SET, type Stage, type StagedRow } from './stage.ts';
+import { SET, SLAVE_TIMEOUT_MS, type Stage, type StagedRow } from './stage.ts';
+import { hasStoredOffset, readOffsetsFile, storedTimerProgressMs } from './store-files.ts';
 
 /** Long enough for a failover before the first master redelivers anything. */
 const INVISIBLE_MS = 6_000;
@@ -138,6 +139,34 @@ async function failedRedelivery(stage: Stage): Promise<void> {
   const handler = await stage.startHandler({ topic: fetched.topic, style: 'pop' });
   await handler.awaitAll(fetched);
   handler.expectAll(fetched, 'messages whose first redelivery to a POP consumer had failed');
+}
+
+/** The checkpoint of a fetch is a timer. A master without its slave does not take it up, because its log is unconfirmed. */
+async function overdueTimer(stage: Stage): Promise<void> {
+  const { first, second } = stage;
+  const fetched = { topic: 'overdue-timer', name: 'fetched', count: 10 };
+  await stage.createTopic(fetched.topic);
+  await stage.onShortage('block');
+  // Any change of a setting writes the master's role into its configuration file.
+  await changeSetting(first, 'slaveTimeout', SLAVE_TIMEOUT_MS);
+  await send(first, fetched);
+  await awaitQueueEnd(first, fetched.topic, fetched.count);
+  await second.kill();
+  const dueMs = Date.now() + INVISIBLE_MS;
+  await popAndDie(first, fetched, INVISIBLE_MS);
+  await eventually(
+    'the master has stored that it has passed the timer, and that the group has fetched the messages',
+    () =>
+      storedTimerProgressMs(first) > dueMs + SLAVE_TIMEOUT_MS &&
+      hasStoredOffset(readOffsetsFile(first), fetched),
+  );
+  await first.kill();
+  await first.start();
+  await stage.awaitElected(first);
+  await stage.repair();
+  const handler = await stage.startHandler({ topic: fetched.topic, style: 'pop' });
+  await handler.awaitAll(fetched);
+  handler.expectAll(fetched, 'messages whose redelivery fell due before their master restarted');
 }
 
 /** Replaces the first master without a restart. */
@@ -286,4 +315,10 @@ export const FAILED_REDELIVERY: StagedRow = {
   name: 'failed-redelivery',
   what: 'a redelivery to a POP consumer that has failed once is tried again',
   run: failedRedelivery,
+};
+
+export const OVERDUE_TIMER: StagedRow = {
+  name: 'overdue-timer',
+  what: 'a restarted master delivers a timer that had fallen due while its log was unconfirmed',
+  run: overdueTimer,
 };

@@ -13,6 +13,10 @@ import { type Asked, bodyOf, remotingClient } from '../../../../support/remoting
 import { BROKER_PORT, type Broker, connectToBroker } from '../../broker.ts';
 
 const PULL_MESSAGE = 11;
+const QUERY_CONSUMER_OFFSET = 14;
+const UPDATE_CONSUMER_OFFSET = 15;
+const HEART_BEAT = 34;
+const GET_CONSUMER_LIST = 38;
 const POP_MESSAGE = 200_050;
 const ALL_QUEUES = -1;
 /** A broker refuses a POP request for more messages. */
@@ -97,7 +101,7 @@ export async function hasTopic(broker: Broker, topic: string): Promise<boolean> 
   return body.includes(`"${topic}"`);
 }
 
-export async function changeSetting(broker: Broker, name: string, value: number): Promise<void> {
+export async function changeSetting(broker: Broker, name: string, value: number | boolean): Promise<void> {
   await ask(broker, ADMIN_REQUEST.updateBrokerConfig, { body: Buffer.from(`${name}=${value}\n`) });
 }
 
@@ -146,6 +150,45 @@ export async function pullAt(broker: Broker, topic: string, queueOffset: number)
   const limits = { maxMsgNums: 32, suspendTimeoutMillis: 0 };
   const fields = { ...queue, ...limits, queueOffset, sysFlag: hasSubscription, commitOffset: 0 };
   const [answer] = await askAll(broker, PULL_MESSAGE, [{ fields }]);
+  return must(answer, 'each request has an answer');
+}
+
+/** Commits an offset in the first queue as a consumer does, without asking for an answer. Returns the offset that the broker has afterwards. */
+export async function commitOneWay(broker: Broker, topic: string, commitOffset: number): Promise<number> {
+  const client = await remotingClient({ host: broker.host.address, port: BROKER_PORT });
+  const fields = { consumerGroup: topic, topic, queueId: 0 };
+  client.tell(UPDATE_CONSUMER_OFFSET, { fields: { ...fields, commitOffset } });
+  await client.ask(QUERY_CONSUMER_OFFSET, { fields }).finally(client.close);
+  return Number((await queryOffset(broker, topic)).fields.get('offset'));
+}
+
+/** Registers a member of the group with the topic's name on one more connection, and returns the function that closes it. */
+export async function registerAgain(broker: Broker, topic: string): Promise<() => void> {
+  const listed = await ask(broker, GET_CONSUMER_LIST, { fields: { consumerGroup: topic } });
+  const [clientID] = z.object({ consumerIdList: z.array(z.string()) }).parse(bodyOf(listed)).consumerIdList;
+  const subscriptionDataSet = [topic, `%RETRY%${topic}`].map((name) => ({
+    topic: name,
+    subString: '*',
+    subVersion: 0,
+  }));
+  const consumer = {
+    groupName: topic,
+    consumeType: 'CONSUME_PASSIVELY',
+    messageModel: 'CLUSTERING',
+    consumeFromWhere: 'CONSUME_FROM_FIRST_OFFSET',
+    subscriptionDataSet,
+  };
+  const client = await remotingClient({ host: broker.host.address, port: BROKER_PORT });
+  const { code, remark } = await client.ask(HEART_BEAT, { body: { clientID, consumerDataSet: [consumer] } });
+  if (code === RESPONSE.success) return client.close;
+  client.close();
+  throw new Error(`${broker.name} answers a heartbeat with ${code}: ${remark}`);
+}
+
+/** Asks where the group with the topic's name stands in the first queue, as a consumer does that has just got that queue. */
+export async function queryOffset(broker: Broker, topic: string): Promise<RemotingCommand> {
+  const fields = { consumerGroup: topic, topic, queueId: 0 };
+  const [answer] = await askAll(broker, QUERY_CONSUMER_OFFSET, [{ fields }]);
   return must(answer, 'each request has an answer');
 }
 

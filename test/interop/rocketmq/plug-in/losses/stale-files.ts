@@ -4,6 +4,7 @@ import { eventually } from '../../../../support/eventually.ts';
 import { BROKER_PORT, type Broker } from '../../broker.ts';
 import { CLUSTER } from '../../ground.ts';
 import {
+  awaitOffset,
   awaitQueueEnd,
   bodyText,
   createTopic,
@@ -14,7 +15,7 @@ import {
   sendUnconfirmed,
 } from './requests.ts';
 import { LOG_FILE_BYTES, SET, type Stage, type StagedRow } from './stage.ts';
-import { epochsOf, leaveHole, readOffsetsFile, writeOffsetsFile } from './store-files.ts';
+import { epochsOf, hasStoredOffset, leaveHole, readOffsetsFile, writeOffsetsFile } from './store-files.ts';
 
 /** The slave needs 15 s for the padding over this line. */
 const NARROW_KILOBITS = 500;
@@ -57,7 +58,7 @@ async function offsetOfDeletedTopic(stage: Stage): Promise<void> {
   let olderFile = '';
   await eventually('the slave has stored the offset', () => {
     olderFile = readOffsetsFile(second);
-    return olderFile.replace(/[\s"]/g, '').includes(`${topic}@${topic}:{0:${deleted.count}}`);
+    return hasStoredOffset(olderFile, deleted);
   });
   await earlier.close();
   await deleteWithMqadmin(stage, topic);
@@ -80,6 +81,38 @@ async function offsetOfDeletedTopic(stage: Stage): Promise<void> {
   const handler = await stage.startHandler({ topic });
   await handler.readToEnd(second);
   handler.expectAll(fresh, "messages of a new topic, whose successor had kept the deleted topic's offset");
+}
+
+async function resetOfDeletedTopic(stage: Stage): Promise<void> {
+  const { first, agent, ground } = stage;
+  const topic = 'reset-outlives';
+  const deleted = { topic, name: 'deleted', count: 20 };
+  const fresh = { topic, name: 'fresh', count: 50 };
+  await stage.createTopic(topic);
+  await send(first, deleted);
+  const earlier = await stage.startHandler({ topic });
+  await awaitOffset(first, topic, topic, deleted.count);
+  await earlier.close();
+  const queue = ['-b', first.address, '-q', '0', '-o', String(deleted.count / 2)];
+  const printed = await agent.mqadmin(
+    'resetOffsetByTime',
+    '-n',
+    ground.nameServers,
+    '-g',
+    topic,
+    '-t',
+    topic,
+    '-s',
+    'now',
+    ...queue,
+  );
+  if (printed.includes('Exception')) throw new Error(`mqadmin printed: ${printed}`);
+  await deleteWithMqadmin(stage, topic);
+  await createTopic(first, topic);
+  await send(first, fresh);
+  const handler = await stage.startHandler({ topic });
+  await handler.readToEnd(first);
+  handler.expectAll(fresh, 'messages of a new topic, whose group was rewound in the deleted one');
 }
 
 /** The cut stretches the second for which a slave has a new topic's messages, but not its settings. */
@@ -233,6 +266,12 @@ export const OFFSET_OF_DELETED_TOPIC: StagedRow = {
   name: 'offset-of-deleted-topic',
   what: "a crash does not bring back a deleted topic's offsets, at which a group would skip the new topic's messages",
   run: offsetOfDeletedTopic,
+};
+
+export const RESET_OF_DELETED_TOPIC: StagedRow = {
+  name: 'reset-of-deleted-topic',
+  what: "a stopped group's rewind does not apply to a new topic with the same name",
+  run: resetOfDeletedTopic,
 };
 
 export const RECREATED_TOPIC: StagedRow = {

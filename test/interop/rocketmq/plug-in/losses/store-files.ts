@@ -10,6 +10,7 @@ import {
 } from 'node:fs';
 import { basename, join } from 'node:path';
 import type { Broker } from '../../broker.ts';
+import type { Batch } from './requests.ts';
 
 const FIRST_FILE = '0'.repeat(20);
 const QUEUE_ENTRY_BYTES = 20;
@@ -76,3 +77,11 @@ export function readOffsetsFile(broker: Broker): string {
 
 export const writeOffsetsFile = (broker: Broker, text: string): void =>
   writeFileSync(offsetsFileOf(broker), text);
+
+/** Whether that text says that the group with the topic's name has read the whole batch. */
+export const hasStoredOffset = (offsetsFile: string, { topic, count }: Batch): boolean =>
+  offsetsFile.replace(/[\s"]/g, '').includes(`${topic}@${topic}:{0:${count}}`);
+
+/** The time up to which the broker would regard the timers as delivered after a restart. */
+export const storedTimerProgressMs = (broker: Broker): number =>
+  Number(readFileSync(join(broker.storeDirectory, 'config', 'timercheck')).readBigInt64BE());
