@@ -22,7 +22,8 @@ final class SoakConsumer {
   private static final int POP_INVISIBLE_MS = 5_000;
   private static final int POP_RETRY_SECONDS = 2;
   private static final int POLL_MS = 300;
-  private static final int SHUTDOWN_MS = 3_000;
+  /** After this time, the client interrupts its handlers. It commits the message of one that then fails, without a retry. */
+  private static final int SHUTDOWN_MS = 30_000;
 
   private final String group;
   private final String style;
@@ -110,7 +111,7 @@ final class SoakConsumer {
     long atMs = System.currentTimeMillis();
     int retries = message.getReconsumeTimes();
     String outcome = !SoakMessages.isIntact(message) ? "corrupt" : retries < failuresOf(message) ? "failed" : "handled";
-    if (outcome.equals("failed") && !style.equals("orderly")) {
+    if (outcome.equals("failed") && !style.equals("orderly") && !isClosed) {
       LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(ThreadLocalRandom.current().nextInt(LONGEST_FAILURE_MS)));
     }
     Soak.record("type", "delivery", "id", SoakMessages.idOf(message), "group", group, "idc", Soak.IDC, "atMs", atMs,
