@@ -6,7 +6,7 @@ import { abridgedName } from '../../core/primitives/bounded-text.ts';
 import { groupName, type SiteName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { countFrom } from '../../core/primitives/offset-sets.ts';
-import { accepted, type Result } from '../../core/primitives/refusal.ts';
+import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { pushTo } from '../../core/routing/allocate.ts';
 import { DEAD_LETTER_PREFIX, RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
 import type { Holder } from '../../core/state/topic-view.ts';
@@ -44,6 +44,7 @@ import {
   SYSTEM_GROUP,
 } from './requests.ts';
 import { followRewinds } from './rewinds.ts';
+import { roleOf } from './role.ts';
 import { settledOffsets } from './stored-messages.ts';
 import { readTraffic } from './traffic.ts';
 import { findVanished } from './vanished.ts';
@@ -491,6 +492,11 @@ function topicsElsewhere(others: readonly SetSample[]): SamplePorts['topicsElsew
   return topics;
 }
 
+const hasOffsetBeyondEnd = ({ groups }: SetSample): boolean =>
+  groups
+    .flatMap(({ topics }) => topics.flatMap(({ queues }) => queues))
+    .some(({ offset, end }) => (offset ?? 0) > end);
+
 export const sampleSet = (
   host: BrokerHost,
   holder: Holder,
@@ -505,7 +511,14 @@ export const sampleSet = (
     const others = task.otherSets.flatMap((set) => sampleOf(set)?.value ?? []);
     const ports = { ...host.brokers, countsOnly, before, others, topicsElsewhere: topicsElsewhere(others) };
     const sample = await new SetSampler(master, task, ports).sample();
-    if (!sample.ok || before === null) return sample;
+    if (!sample.ok) return sample;
+    // A replaced master copies its successor's offsets before it has the messages, and `offsetBeyondEnd` would page for that.
+    if (task.election !== null && hasOffsetBeyondEnd(sample.value) && (await roleOf(master)) === 'slave')
+      return refused(
+        'brokerRefused',
+        `The broker at ${task.masterAddress} is not the master of ${task.set} now.`,
+      );
+    if (before === null) return sample;
     const vanished = await findVanished(host, master, task, before.value, sample.value);
     if (!vanished.ok) return vanished;
     const { wallMs } = host.brokers.clock.now();

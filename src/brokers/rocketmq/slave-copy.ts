@@ -9,8 +9,8 @@ import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
 import type { AdminConnection } from '../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
-import { brokerRoleSchema } from '../../rocketmq/wire/messages/admin.ts';
 import { askForEach, type Connect, readGroups, readOffsets, readTopics } from './requests.ts';
+import { roleOf } from './role.ts';
 
 export type CopyOrder = {
   readonly slaveAddress: string;
@@ -89,12 +89,6 @@ async function readMetadata(broker: AdminConnection, permissionOfTopic?: string)
   });
 }
 
-/** Whether the broker says that it is a master. One with a fixed role refuses the question, and never changes its role. */
-async function isMaster(broker: AdminConnection): Promise<boolean> {
-  const role = await broker.read(brokerRoleSchema, { code: ADMIN_REQUEST.getBrokerEpochCache });
-  return role.ok && role.value.brokerId === 0;
-}
-
 /**
  * Returns the offsets to commit at the slave. The master is read again for that, because a slave may be ahead of an older
  * reading through normal traffic, or behind it through a rewind. A slave that is ahead of a later reading has missed a
@@ -139,7 +133,7 @@ async function catchUp(
   const lacking = [...wanted.settings].flatMap(([name, value]) => (settings.get(name) === value ? [] : name));
   const commits = await corrections(connect, wanted, held.value);
   // If the slave has been elected meanwhile, its offsets are the valid ones, and those of the deposed master are stale.
-  if (commits.length === 0 || (await isMaster(slave))) return accepted(lacking);
+  if (commits.length === 0 || (await roleOf(slave)) === 'master') return accepted(lacking);
   const committed = await askForEach(commits, ([, fields]) =>
     slave.ask({ code: ADMIN_REQUEST.updateConsumerOffset, fields }),
   );

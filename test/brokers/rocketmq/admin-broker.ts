@@ -100,8 +100,8 @@ export class AdminBroker {
   transactionTimeOut = '6000';
   /** As release 5.5.0 has. */
   hasPullOffsets = false;
-  /** It says that it is a master when it is asked for its epochs. Otherwise it refuses that question. */
-  isElected = false;
+  /** The id that it tells when it is asked for its epochs, which is 0 for a master. With null, it refuses that question. */
+  brokerId: number | null = null;
 
   private constructor(name: string, server: ScriptedBroker) {
     this.name = name;
@@ -154,7 +154,9 @@ export class AdminBroker {
         });
       }
       case ADMIN_REQUEST.getBrokerEpochCache:
-        return this.isElected ? ok({ brokerId: 0 }) : { code: RESPONSE.requestCodeNotSupported };
+        return this.brokerId === null
+          ? { code: RESPONSE.requestCodeNotSupported }
+          : ok({ brokerId: this.brokerId });
       case ADMIN_REQUEST.getAllDelayOffsets:
         return ok(`{"offsetTable":{1:${this.delayed.delivered}}}`);
       case ADMIN_REQUEST.getTimerMetrics:

@@ -108,7 +108,7 @@ test('a rewind whose messages were read again is forgotten', async (t) => {
 
 test("a deposed master's offsets do not undo a rewind at its successor", async (t) => {
   const { slave, awaitCopy } = await stoppedGroup(t);
-  slave.isElected = true;
+  slave.brokerId = 0;
   slave.offsets.set(OFFSET, 200);
   await awaitCopy();
   assert.equal(slave.offsets.get(OFFSET), 200);
