@@ -57,6 +57,15 @@ const otherPlugIns = (value: string): string[] => itemsOf(value, ',').filter((na
 
 const WITH_PLUG_IN = { text: 'with the plug-in', holds: ({ hasPlugIn }: SetUp) => hasPlugIn };
 
+const DEFAULTS_THAT_PLUG_IN_NEEDS = {
+  duplicationEnable: false,
+  readUnCommitted: false,
+  popConsumerKVServiceEnable: false,
+  syncFromLastFile: false,
+  configManagerVersion: 'v1',
+  persistConsumerOffsetIncrementally: false,
+};
+
 /** The largest `minInSyncReplicas` that stops no writes which the set would otherwise take after a loss. */
 function affordableMinimum({ brokersByIdc, hasPlugIn, onShortage }: SetUp): number {
   const size = sum(brokersByIdc);
@@ -201,12 +210,12 @@ const REPLICATION: readonly Advice[] = [
     level: 'advice',
     cost: 'A slave keeps a dead connection to its master for this long, and replicates nothing meanwhile.',
   },
-  ...['duplicationEnable', 'readUnCommitted', 'popConsumerKVServiceEnable', 'syncFromLastFile'].map(
-    (name): Advice => ({
+  ...Object.entries(DEFAULTS_THAT_PLUG_IN_NEEDS).map(
+    ([name, value]): Advice => ({
       name,
-      fallback: false,
+      fallback: value,
       when: WITH_PLUG_IN,
-      value: false,
+      value,
       use: 'unprinted',
       level: 'problem',
       cost: 'The setting would bypass the plug-in, so the broker does not start.',

@@ -6,10 +6,19 @@ import org.apache.rocketmq.broker.controller.ReplicasManager;
 /** Ends a master's epoch before its role changes. RocketMQ informs the HA service only afterwards; see {@link WriteGate}. */
 final class FencingReplicasManager extends ReplicasManager {
   private final ConsentHAService replication;
+  private final Runnable beforeStart;
 
-  FencingReplicasManager(BrokerController broker, ConsentHAService replication) {
+  FencingReplicasManager(BrokerController broker, ConsentHAService replication, Runnable beforeStart) {
     super(broker);
     this.replication = replication;
+    this.beforeStart = beforeStart;
+  }
+
+  /** This is the only call between the creation of the broker's processors and the opening of its ports. */
+  @Override
+  public void start() {
+    beforeStart.run();
+    super.start();
   }
 
   @Override

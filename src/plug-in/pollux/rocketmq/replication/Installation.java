@@ -38,6 +38,7 @@ public final class Installation implements BrokerAttachedPlugin {
   private final TopicDeletion topicDeletion;
   private final StatusReport status;
   private ControllerLink link;
+  private boolean interceptsRequests;
 
   private Installation(BrokerController broker, MessageStore store) {
     this.broker = broker;
@@ -85,14 +86,16 @@ public final class Installation implements BrokerAttachedPlugin {
       throw Requirements.unfitRelease("the broker builds its store in another order");
     }
     broker.getReplicasManager().shutdown();
-    PrivateFields.setReplicasManager(broker, new FencingReplicasManager(broker, replication));
+    PrivateFields.setReplicasManager(broker, new FencingReplicasManager(broker, replication, this::interceptRequests));
     if (Requirements.dropsPopMessages()) PrivateFields.setEscapeBridge(broker, new ReviveBridge(broker));
 
+    DiskRoom diskRoom = new DiskRoom(store, replication, clientSends);
     List<PutMessageHook> putHooks = store.getPutMessageHookList();
     putHooks.add(0, new TransactionCheckAbort(gate));
-    putHooks.add(1, new Redeliveries(broker, gate));
+    putHooks.add(1, new Redeliveries(broker, gate, diskRoom));
     putHooks.add(topicDeletion);
     putHooks.add(clientSends);
+    putHooks.add(diskRoom);
     putHooks.add(gate);
     // With brokerId=0 in its file, the broker would otherwise revive POP messages before it has a role.
     broker.getAckMessageProcessor().setPopReviveServiceStatus(false);
@@ -104,8 +107,8 @@ public final class Installation implements BrokerAttachedPlugin {
     return true;
   }
 
-  @Override
-  public void start() {
+  /** The third step. It cannot wait for {@link #start}, because the broker opens its ports before it starts its plug-ins. */
+  private void interceptRequests() {
     new ConfirmedAnswers(replication, offsets, comparison, metadata).installIn(broker);
     new ConsumerPositions(broker, replication, offsets, brokerStore).install();
     GroupMembers.installIn(broker);
@@ -113,6 +116,12 @@ public final class Installation implements BrokerAttachedPlugin {
     new RollbackCheck(broker).install();
     clientSends.installIn(broker);
     status.installIn(broker);
+    interceptsRequests = true;
+  }
+
+  @Override
+  public void start() {
+    if (!interceptsRequests) throw Requirements.unfitRelease("the broker starts its services in another order");
     offsets.start();
     comparison.start();
     link.start();

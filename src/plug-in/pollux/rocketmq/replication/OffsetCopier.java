@@ -203,7 +203,7 @@ final class OffsetCopier extends SlaveLoop {
 
   private void remove(String subscription, Map<Integer, Long> offsets, int queue) {
     offsets.remove(queue);
-    if (offsets.isEmpty()) broker.getConsumerOffsetManager().getOffsetTable().remove(subscription);
+    if (offsets.isEmpty()) PrivateFields.removeOffsets(broker.getConsumerOffsetManager(), subscription);
   }
 
   private static boolean isOwnProgress(String subscription) {

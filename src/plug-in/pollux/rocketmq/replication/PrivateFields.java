@@ -68,6 +68,7 @@ final class PrivateFields {
       checkField(PopReviveService.class, "reviveOffset", long.class);
       checkField(ConsumerOffsetManager.class, "resetOffsetTable", Map.class);
       initOffsetMethod();
+      removeOffsetsMethod();
     } catch (ReflectiveOperationException missing) {
       throw Requirements.unfitRelease("it lacks the private member " + missing.getMessage());
     }
@@ -101,6 +102,22 @@ final class PrivateFields {
   private static Method initOffsetMethod() throws NoSuchMethodException {
     Method method =
         PopMessageProcessor.class.getDeclaredMethod("getInitOffset", String.class, String.class, int.class, int.class, boolean.class);
+    method.setAccessible(true);
+    return method;
+  }
+
+  /** Removes all offsets of one topic and group. A store in RocksDB keeps a row that is removed only from the table in memory. */
+  static void removeOffsets(ConsumerOffsetManager offsets, String subscription) {
+    offsets.getOffsetTable().remove(subscription);
+    try {
+      removeOffsetsMethod().invoke(offsets, subscription);
+    } catch (ReflectiveOperationException failure) {
+      throw new IllegalStateException("the stored offsets of " + subscription + " cannot be removed", failure);
+    }
+  }
+
+  private static Method removeOffsetsMethod() throws NoSuchMethodException {
+    Method method = ConsumerOffsetManager.class.getDeclaredMethod("removeConsumerOffset", String.class);
     method.setAccessible(true);
     return method;
   }

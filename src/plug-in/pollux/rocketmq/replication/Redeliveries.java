@@ -22,11 +22,13 @@ final class Redeliveries implements PutMessageHook {
 
   private final BrokerController broker;
   private final WriteGate gate;
+  private final DiskRoom diskRoom;
   private volatile boolean isStopping;
 
-  Redeliveries(BrokerController broker, WriteGate gate) {
+  Redeliveries(BrokerController broker, WriteGate gate, DiskRoom diskRoom) {
     this.broker = broker;
     this.gate = gate;
+    this.diskRoom = diskRoom;
     // A stopping broker waits for these threads before it tells its plug-ins.
     Runtime.getRuntime().addShutdownHook(new Thread(this::stop, "pollux-stop"));
   }
@@ -45,19 +47,19 @@ final class Redeliveries implements PutMessageHook {
   /** A master that has stepped down lets the store refuse, because it replaces its progress with its successor's. */
   @Override
   public PutMessageResult executeBeforePutMessage(MessageExt message) {
-    while (!isStopping && isHeld()) LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(POLL_MS));
+    while (!isStopping && isHeld(message)) LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(POLL_MS));
     if (!isStopping) return null;
     // A stopping broker shuts its store down before its scheduler. The scheduler skips a message after an Exception, but not after an Error.
     if (isDelayThread()) throw new Error(STOPS);
     // After an exception, the other two kinds of thread leave the message for the broker's next start.
-    if (isHeld()) throw new IllegalStateException(STOPS);
+    if (isHeld(message)) throw new IllegalStateException(STOPS);
     return null;
   }
 
-  private boolean isHeld() {
+  private boolean isHeld(MessageExt message) {
+    if (!gate.isOpen() || !(isRedelivery() || isDelayThread())) return false;
     MessageStore store = broker.getMessageStore();
-    boolean isRefusing = !store.getRunningFlags().isWriteable() || store.isOSPageCacheBusy();
-    return gate.isOpen() && isRefusing && (isRedelivery() || isDelayThread());
+    return !store.getRunningFlags().isWriteable() || store.isOSPageCacheBusy() || diskRoom.wouldLose(message);
   }
 
   private static boolean isDelayThread() {

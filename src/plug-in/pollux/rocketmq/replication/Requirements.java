@@ -73,6 +73,9 @@ final class Requirements {
     // The first keeps unacknowledged POP messages in a database that no slave copies. The second lets a member lack the backlog.
     require(settings, "popConsumerKVServiceEnable", "false");
     require(settings, "syncFromLastFile", "false");
+    // With either, the broker stores only committed offsets, and a restart would undo the plug-in's corrections of its table.
+    require(settings, "configManagerVersion", "v1");
+    require(settings, "persistConsumerOffsetIncrementally", "false");
   }
 
   /** A setting that this release does not have is accepted. */

@@ -34,7 +34,11 @@ final class TransactionCheckAbort implements PutMessageHook {
 
   @Override
   public PutMessageResult executeBeforePutMessage(MessageExt message) {
-    if (!gate.isOpen() && Thread.currentThread().getName().equals(CHECK_THREAD)) throw new SteppedDown();
+    if (!gate.isOpen() && isCheckThread()) throw new SteppedDown();
     return null;
+  }
+
+  static boolean isCheckThread() {
+    return Thread.currentThread().getName().equals(CHECK_THREAD);
   }
 }

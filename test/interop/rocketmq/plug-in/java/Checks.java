@@ -2,10 +2,13 @@ package pollux.rocketmq.replication;
 
 import java.nio.file.Path;
 import java.util.HashMap;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.stream.Collectors;
+import org.apache.rocketmq.broker.offset.ConsumerOffsetManager;
 import org.apache.rocketmq.common.message.MessageExt;
 import org.apache.rocketmq.remoting.protocol.EpochEntry;
 import org.apache.rocketmq.store.CommitLog.GroupCommitRequest;
@@ -30,6 +33,7 @@ public final class Checks {
         for (int seed = 1; seed <= OFFSET_SEEDS; seed++) new OffsetWalk(seed).run();
         OffsetWalk.checkFutureCursor();
         OffsetWalk.checkJoinedSlave();
+        storedOffsetsAreRemoved();
       }
       case "progress" -> progress();
       case "queues" -> Outlines.check();
@@ -37,6 +41,21 @@ public final class Checks {
       default -> throw new IllegalArgumentException(parameters[0]);
     }
     System.out.println("passed");
+  }
+
+  /** The subclass stands for RocketMQ's store in RocksDB, which deletes a row only when it is told to. */
+  private static void storedOffsetsAreRemoved() {
+    Set<String> stored = new HashSet<>(Set.of("deleted@group", "kept@group"));
+    ConsumerOffsetManager offsets = new ConsumerOffsetManager() {
+      @Override
+      public void removeConsumerOffset(String subscription) {
+        stored.remove(subscription);
+      }
+    };
+    for (String subscription : stored) offsets.getOffsetTable().put(subscription, new ConcurrentHashMap<>(Map.of(0, 7L)));
+    PrivateFields.removeOffsets(offsets, "deleted@group");
+    expect(Set.of("kept@group"), stored);
+    expect(stored, offsets.getOffsetTable().keySet());
   }
 
   private static void epochs(Path folder) {

@@ -1,15 +1,20 @@
 /** A master whose disk fills up faster than RocketMQ looks at it. */
 import { cpSync, mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { mountSmallDisk } from '../../../../support/disk-fault.ts';
 import { eventually } from '../../../../support/eventually.ts';
 import type { Broker } from '../../broker.ts';
 import { type Batch, send } from './requests.ts';
 import { SET, type Stage, type StagedRow } from './stage.ts';
+import { storedTimerProgressMs } from './store-files.ts';
 
 const DISK_MEGABYTES = 256;
 /** Longer than this ground's `haHousekeepingInterval`, after which a master gives a silent slave up. */
 const REACTION_MS = 5_000;
+const TIMER_MS = 3_000;
+/** For this long after their time, the timers find the disk full. The broker stores its progress once a second. */
+const OVERDUE_MS = 2_500;
 /** Only compiled code goes on after a failed write, so the broker has to be warm. */
 const earlierBatch = (topic: string): Batch => ({ topic, name: 'earlier', count: 600 });
 /** Each of these messages needs a new page of the log. */
@@ -41,22 +46,28 @@ async function awaitReaction(stage: Stage): Promise<void> {
   });
 }
 
-/** Fills the master's disk, and kills it after some sends. Returns the sends that it has acknowledged, and whether its slave is still a member. */
-async function sendToFullDisk(stage: Stage, topic: string) {
-  const { second: master, ground, findings } = stage;
-  await send(master, earlierBatch(topic));
-  const filler = join(master.storeDirectory, 'filler');
+/** Returns the function that makes room again. */
+function fillDisk({ storeDirectory }: Broker): () => void {
+  const filler = join(storeDirectory, 'filler');
   try {
     writeFileSync(filler, Buffer.alloc(DISK_MEGABYTES * 2 ** 20));
   } catch {
     // That write ends when the disk has no block left.
   }
+  return () => rmSync(filler);
+}
+
+/** Fills the master's disk, and kills it after some sends. Returns the sends that it has acknowledged, and whether its slave is still a member. */
+async function sendToFullDisk(stage: Stage, topic: string) {
+  const { second: master, ground, findings } = stage;
+  await send(master, earlierBatch(topic));
+  const makeRoom = fillDisk(master);
   const batches = laterBatches(topic);
   const outcomes = await Promise.allSettled(batches.map((batch) => send(master, batch)));
   await awaitReaction(stage);
   const { inSync, ids } = await ground.state(SET);
   await master.kill();
-  rmSync(filler);
+  makeRoom();
   const acknowledged = batches.filter((_, at) => outcomes[at]?.status === 'fulfilled');
   findings.figure('acknowledged with a full disk:', `${acknowledged.length} of ${batches.length}`);
   return { acknowledged, keepsSlave: inSync.some((id) => id === ids.get(stage.first.address)) };
@@ -112,6 +123,25 @@ function fillLoneMastersDisk(stage: Stage): Promise<void> {
   });
 }
 
+function fillDiskUnderTimers(stage: Stage): Promise<void> {
+  const topic = 'full-disk-under-timers';
+  const { second: master } = stage;
+  return withSmallDisk(stage, topic, async () => {
+    await stage.failOver();
+    await send(master, earlierBatch(topic));
+    const dueMs = Date.now() + TIMER_MS;
+    const timers = { topic, name: 'timers', count: 12, bodyBytes: 5_000, dueMs };
+    await send(master, timers);
+    const makeRoom = fillDisk(master);
+    await sleep(dueMs + OVERDUE_MS - Date.now());
+    makeRoom();
+    await eventually('the master has passed the timers', () => storedTimerProgressMs(master) > dueMs);
+    await master.kill();
+    await master.start();
+    await expectNoLoss(stage, master, topic, [timers]);
+  });
+}
+
 export const FULL_DISKS: readonly StagedRow[] = [
   {
     name: 'master-with-full-disk-and-slave',
@@ -122,5 +152,10 @@ export const FULL_DISKS: readonly StagedRow[] = [
     name: 'master-with-full-disk',
     what: 'a master without slaves neither acknowledges nor reports a message that its full disk has not taken',
     run: fillLoneMastersDisk,
+  },
+  {
+    name: 'timers-on-full-disk',
+    what: 'timers that fall due while the disk is full are delivered, also after a restart',
+    run: fillDiskUnderTimers,
   },
 ];

@@ -34,6 +34,8 @@ export type Batch = {
   readonly queue?: number;
   /** A position in the broker's `messageDelayLevel`, from 1 on. */
   readonly delayLevel?: number;
+  /** The wall-clock time at which the broker's timer delivers the messages. */
+  readonly dueMs?: number;
 };
 
 export const bodyText = (name: string, n: number): string => `${name} ${n} `;
@@ -54,8 +56,21 @@ function valueFrom<Value>(broker: Broker, result: Result<Value>): Value {
   return result.value;
 }
 
+const propertiesText = (properties: Record<string, string | number | undefined>): string =>
+  Object.entries(properties)
+    .flatMap(([name, value]) => (value === undefined ? [] : `${name}\x01${value}\x02`))
+    .join('');
+
 /** `src/brokers/rocketmq/probe.ts` explains the one-letter field names. */
-const sendsOf = ({ topic, name, count, bodyBytes = BODY_BYTES, queue = 0, delayLevel }: Batch): Asked[] =>
+const sendsOf = ({
+  topic,
+  name,
+  count,
+  bodyBytes = BODY_BYTES,
+  queue = 0,
+  delayLevel,
+  dueMs,
+}: Batch): Asked[] =>
   Array.from({ length: count }, (_, n) => ({
     fields: {
       a: 'rows',
@@ -66,7 +81,7 @@ const sendsOf = ({ topic, name, count, bodyBytes = BODY_BYTES, queue = 0, delayL
       f: 0,
       g: Date.now(),
       h: 0,
-      i: `WAIT\x01true\x02${delayLevel === undefined ? '' : `DELAY\x01${delayLevel}\x02`}`,
+      i: propertiesText({ WAIT: 'true', DELAY: delayLevel, TIMER_DELIVER_MS: dueMs }),
     },
     body: Buffer.from(bodyText(name, n).padEnd(bodyBytes)),
   }));
