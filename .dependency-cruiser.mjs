@@ -183,6 +183,7 @@ const mayImport = {
     '^src/contract/',
     '^src/sdk/(admin-client|request-lines)',
     '^src/archive/',
+    '^src/core/promotion/write-rule',
     '^src/redis/template-lines',
     '^src/backup/',
     '^src/yaml/',

@@ -76,6 +76,22 @@ test('a file declares a group and changes it, and a plan or a problem changes no
   assert.equal((await ground.group('carts')).cooldownMs, 0);
 });
 
+test('an apply does not undo the degrade that keeps writes flowing, until the operator confirms it', async () => {
+  const [, ...remote] = servers;
+  await Promise.all(remote.map((server) => server.kill()));
+  await operate(ground, 'group set carts --on-shortage degrade');
+  await eventually('the group is degraded', async () => (await ground.group('carts')).waitCount === 0);
+  const refusal = await apply({}).then(assert.fail, String);
+  assert.equal((await ground.group('carts')).onShortage, 'degrade');
+  const [, confirmation = ''] = /would stop the group's writes.*first run: pollux (.*)/.exec(refusal) ?? [];
+  await operate(ground, confirmation);
+  assert.match(await apply({}), /0 with differences/);
+  await Promise.all(remote.map((server) => server.start()));
+  await eventually('the slaves are back', async () =>
+    (await ground.group('carts')).replicas.every(({ caughtUp }) => caughtUp),
+  );
+});
+
 test('a user made by hand is noticed within a minute, and stays on record when master and leader are lost', async (t) => {
   const [master = assert.fail()] = servers;
   const client = master.client(ROOT);

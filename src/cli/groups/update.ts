@@ -24,6 +24,7 @@ import {
 } from './plan.ts';
 import { isLeaving, isSameServer, mismatchesOf, placeOf, planAddition, removalStep } from './server-steps.ts';
 import { planSettings } from './setting-steps.ts';
+import { writeStopProblems } from './write-stop.ts';
 
 const targetOf = ({ cluster }: Invocation, group: string) => ({ parameters: { group }, query: { cluster } });
 
@@ -98,13 +99,15 @@ export async function planUpdate(
   const all = inSequence(mismatches, ...additions, settings, fields, removals);
   if (all.steps.length === 0) return { ...head, ...all };
 
-  const { problems, warnings } = await checkChanges(invocation, name, {
+  const changes: Changes = {
     add: additions.flatMap(({ added }) => added ?? []),
     align: settings.steps.length > 0,
     change: fields.change,
     remove: head.removedIds,
-  });
-  return { ...head, ...inSequence(all, onlyProblems(...problems)), warnings };
+  };
+  const { problems, warnings } = await checkChanges(invocation, name, changes);
+  const refusals = onlyProblems(...problems, ...writeStopProblems(held, changes));
+  return { ...head, ...inSequence(all, refusals), warnings };
 }
 
 export async function planRelease(invocation: Invocation, group: string): Promise<GroupFilePlan> {
