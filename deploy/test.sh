@@ -25,7 +25,7 @@ usage: deploy/test.sh [--all] [--long [PART...]]
     faults           The rest of the fault table, of what-if and of the Sentinel clients' faults; linearizability; disks.
                      After a change to consensus, detection, failover, the disk log or the Sentinel listener.
     operations       More cases of adoption, planned work, drills, backups, alerts and misconfiguration on real servers,
-                     nodes that are replaced, TLS, the installations from git and on three hosts, the chart in podman,
+                     nodes that are replaced, TLS, the installations from git and on three hosts, the chart at an API server,
                      and the files of a release.
                      After a change to src/redis, src/cli, src/main, the package or deploy/release.sh.
     limits           A tier at its stated limits, and every benchmark with tiny sizes.
@@ -43,6 +43,8 @@ usage: deploy/test.sh [--all] [--long [PART...]]
     soak             Random faults and operators' actions under stock clients, for 90 minutes: alerts, lost messages, and the nodes' memory.
                      Also grey faults of Redis groups, and ten minutes of heavy load that must page nobody.
                      After a change to alerts, failover or drills.
+    kubernetes       The Helm chart under real kubelets, by its guide: changed values, drains, lost volumes and zones, an upgrade.
+                     Needs cgroups of version 1, and the machine for itself. After a change to the chart, the image or that guide.
     tools            The API pages, and the tests of developers' commands: test runner, simulator, benchmarks, import rules.
                      After a change to one of them, or to what the package exports.
 
@@ -55,7 +57,7 @@ and status 1. The longer runs also list their slowest test files.
 END
 }
 
-known_parts=(planted-bugs simulations faults operations limits both-servers rocketmq nearness governance topics soak tools)
+known_parts=(planted-bugs simulations faults operations limits both-servers rocketmq nearness governance topics soak kubernetes tools)
 
 refuse() {
   printf '%s\n' "$1" >&2
@@ -263,11 +265,31 @@ run_part() {
         --name '^(operations|neighbours|history):' test/interop/topics/kafka/kafka.real.test.ts
       ;;
     soak) try 'soak' tests --run soak ;;
+    kubernetes) try 'kubernetes' tests --run kubernetes ;;
     tools)
       try 'tools: test files' tests --run tools
       try 'tools: API pages' npm run -s docs:api
       ;;
   esac
+}
+
+need_kubernetes() {
+  need_tool podman podman
+  need_tool runc runc
+  need_tool jq jq
+  need_tool iptables iptables
+  need_tool conntrack conntrack
+  need_file /usr/lib/cni/ptp containernetworking-plugins
+  if ! command -v containerd >/dev/null; then
+    # To install the package would start its server on this machine.
+    step 'unpack containerd' unpack_packages "$scratch/containerd" bookworm containerd
+    PATH=$PATH:$scratch/containerd/usr/bin
+  fi
+  if ! type helm kube-apiserver kubelet kubectl etcd coredns >/dev/null 2>&1; then
+    command -v micromamba >/dev/null || fail 'the test cluster needs Kubernetes 1.34, Helm, etcd and CoreDNS on the PATH, or micromamba to fetch them'
+    step 'fetch Kubernetes' micromamba create -qy -p "$scratch/cluster" -c conda-forge kubernetes-{server,node,client}=1.34 kubernetes-helm etcd coredns
+    PATH=$PATH:$scratch/cluster/bin
+  fi
 }
 
 need_tools_of_longer_runs() {
@@ -287,8 +309,8 @@ need_tools_of_longer_runs() {
     step 'unpack nginx' unpack_packages "$scratch/nginx" bookworm nginx
     PATH=$PATH:$scratch/nginx/usr/sbin
   fi
-  if has operations "${named[@]}" || has topics "${named[@]}"; then need_tool podman podman && need_tool runc runc; fi
-  if has operations "${named[@]}"; then need_tool dnsmasq dnsmasq-base; fi
+  if has topics "${named[@]}"; then need_tool podman podman && need_tool runc runc; fi
+  if has kubernetes "${named[@]}"; then need_kubernetes; fi
   if has operations "${named[@]}" && ! type helm kube-apiserver etcd >/dev/null 2>&1; then
     command -v micromamba >/dev/null || fail "the chart's tests need helm, kube-apiserver and etcd on the PATH, or micromamba to fetch them"
     step 'fetch Helm and an API server' micromamba create -qy -p "$scratch/kubernetes" -c conda-forge kubernetes-helm kubernetes-server etcd
@@ -316,7 +338,7 @@ need_tools_of_longer_runs() {
     step 'unpack Prometheus' unpack_packages "$scratch/prometheus" bookworm prometheus prometheus-alertmanager
     PATH=$PATH:$scratch/prometheus/usr/bin
   fi
-  if [ -z "${VALKEY_SERVER:-}" ] && { $all || has both-servers "${named[@]}"; }; then
+  if [ -z "${VALKEY_SERVER:-}" ] && { $all || has both-servers "${named[@]}" || has kubernetes "${named[@]}"; }; then
     step 'unpack Valkey 8' unpack_packages "$scratch/valkey" bookworm-backports valkey-server valkey-tools
     VALKEY_SERVER=$scratch/valkey/usr/bin/valkey-server
   fi

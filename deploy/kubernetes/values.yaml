@@ -1,4 +1,4 @@
-# docs/guides/containers.md says how to build the image and install this chart.
+# docs/guides/kubernetes.md says how to install and run this chart.
 image: pollux:0.6.0
 imagePullSecrets: []
 
@@ -30,11 +30,35 @@ extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
 
-# `helm upgrade` alone cannot change storageClass, storage or redis.storage. docs/guides/containers.md says how to grow a volume.
+# `helm upgrade` alone cannot change storageClass, storage or redis.storage. docs/guides/kubernetes.md says how to grow a volume.
 storageClass: ""
 storage: 10Gi
 # The nodes have no CPU limit, because a throttled leader misses its heartbeats.
 resources: { requests: { cpu: 500m, memory: 512Mi } }
+# The timing of the nodes' probes, such as { timeoutSeconds: 20 }. `gateway` and `redis` accept `readinessProbe` too.
+startupProbe: {}
+readinessProbe: {}
+livenessProbe: {}
+
+# Every object of the chart gets these.
+commonLabels: {}
+commonAnnotations: {}
+
+# Every pod gets the following values. `gateway`, `redis` and `jobs` accept the same keys, which are merged over them.
+podLabels: {}
+podAnnotations: {}
+# These two add to the choice of the zone.
+nodeSelector: {}
+affinity: {}
+tolerations: []
+priorityClassName: ""
+# If your cluster assigns the ids, as OpenShift does, set all three to null.
+podSecurityContext: { runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000 }
+# Containers run read-only and without capabilities, unless you override that here.
+securityContext: {}
+
+# The pods that declare and change the Redis group, and that of `helm test`. Without `resources`, each requests 100m and 128Mi.
+jobs: {}
 
 gateway:
   # The number of gateways in each IDC. They run behind the Service RELEASE-gateway-KEY.
@@ -48,11 +72,17 @@ gateway:
   extraVolumeMounts: []
   resources: { requests: { cpu: 250m, memory: 256Mi } }
 
-# The chart can also run one broker group of Redis or Valkey servers. A Job declares the group to pollux.
+# The chart can also run one broker group of Redis or Valkey servers. Jobs keep the group as these values say.
 redis:
   enabled: false
   group: main
+  # A preset for the next two values. A `queue` has cross-idc and block, and a `cache` has async and degrade.
   use: queue
+  # Which slaves must hold a write before it is acknowledged: async, any-one, majority, cross-idc or all.
+  policy: ""
+  # What happens when too few slaves are left for the policy, as after the loss of an IDC. `block` stops all writes until they are
+  # back. `degrade` goes on with the remaining servers, so a second loss can lose acknowledged writes.
+  onShortage: ""
   # For Valkey, set `image` to valkey/valkey:8 and `program` to valkey. The image needs a shell.
   image: redis:7.4
   program: redis
@@ -63,11 +93,12 @@ redis:
   # Choose this value before the group is declared: the chart cannot move a running group to TLS.
   tls: false
   # Redis settings with their values in quotes, such as maxmemory: "400mb". `helm upgrade` gives them to the running servers
-  # and to every new pod. `appendonly` is "yes" unless you set it.
+  # and to every new pod, and returns a setting that you leave out to its default. `appendonly` is "yes" unless you set it.
   settings: {}
   # Further lines of redis.conf, which only new pods get. Use it for what `settings` refuses, such as loadmodule.
   configuration: ""
   storage: 10Gi
+  # The pod's init container has the same resources, and needs about 100Mi.
   resources: { requests: { cpu: 250m, memory: 512Mi } }
 
 networkPolicy:

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -13,10 +13,12 @@ import { fetchThrough } from '../../src/net/outbound/fetch.ts';
 import { resolver } from '../../src/net/outbound/resolver.ts';
 import { readText } from '../manual/markdown.ts';
 import { certificatesOf, issue } from '../support/certificates.ts';
+import { CHART, NAMESPACE, podsOf, renderChart, renderChartAt } from '../support/chart.ts';
 import { eventually } from '../support/eventually.ts';
+import { leftOutIf } from '../support/left-out.ts';
 import { long } from '../support/long.ts';
-import { NAMESPACE, podsOf, renderChart } from '../support/pods.ts';
 import { createSites } from '../support/sites.ts';
+import { unpackFormer, whyNoFormer } from './former-build.ts';
 
 const ZONES = 'sites.a.zone=a,sites.b.zone=b,sites.w.zone=w';
 const EVERYTHING = 'redis.enabled=true,gateway.replicas=1,monitoring.enabled=true';
@@ -88,7 +90,7 @@ test(
       const manifests = await renderChart(ZONES, EVERYTHING, settings);
       for (const manifest of manifests.filter(({ apiVersion }) => !CUSTOM.test(apiVersion)))
         assert.match(await create(manifest), /^201/);
-      assert.equal(podsOf(manifests).length, 11);
+      assert.equal(podsOf(manifests).length, 13);
       for (const { name, spec } of podsOf(manifests)) {
         const volumes = [...spec.volumes, { name: 'data', persistentVolumeClaim: { claimName: name } }];
         const podWith = (containers: readonly object[]) => ({
@@ -133,7 +135,12 @@ async function podsWith(pattern: RegExp, ...settings: readonly string[]): Promis
 }
 
 test('the witness gets the first token only if the chart is not given its hash', async () => {
-  assert.deepEqual(await podsWith(/OPERATOR_TOKEN/, TOKEN_HASH), ['pollux-a-0', 'pollux-b-0', 'pollux-test']);
+  assert.deepEqual(await podsWith(/OPERATOR_TOKEN/, TOKEN_HASH), [
+    'pollux-a-0',
+    'pollux-b-0',
+    'pollux-change-0',
+    'pollux-test',
+  ]);
   assert.ok((await podsWith(/OPERATOR_TOKEN/)).includes('pollux-w-0'));
   await assert.rejects(renderChart(ZONES, 'configuration.operatorTokenSha256=token'), /operatorTokenSha256/);
 });
@@ -147,3 +154,66 @@ test('nodes and gateways get further variables and volumes', async () => {
     'pollux-w-0',
   ]);
 });
+
+test("every container has resources, and every pod and object gets a company's values", async () => {
+  const manifests = await renderChart(
+    ZONES,
+    EVERYTHING,
+    'redis.tls=true,commonLabels.team=shop,commonAnnotations.contact=ops,podLabels.app=other,podAnnotations.mesh=no',
+    'tolerations[0].key=dedicated,priorityClassName=high,redis.priorityClassName=higher,nodeSelector.disk=ssd',
+    'podSecurityContext.runAsUser=null,podSecurityContext.runAsGroup=null,podSecurityContext.fsGroup=null',
+    'securityContext.runAsNonRoot=true',
+  );
+  for (const { metadata } of manifests)
+    assert.deepEqual([metadata.labels?.['team'], metadata.annotations?.['contact']], ['shop', 'ops']);
+  for (const { name, metadata, spec } of podsOf(manifests)) {
+    assert.match(metadata.labels?.['app'] ?? '', /^pollux/, 'a label must not replace that of the selectors');
+    assert.equal(metadata.annotations?.['mesh'], 'no');
+    assert.deepEqual([spec.tolerations, spec.nodeSelector?.['disk']], [[{ key: 'dedicated' }], 'ssd']);
+    assert.equal(spec.priorityClassName, /^pollux-redis-.-/.test(name) ? 'higher' : 'high');
+    assert.doesNotMatch(JSON.stringify(spec.securityContext), /runAsUser|runAsGroup|"fsGroup"/);
+    for (const { resources, securityContext } of [...(spec.initContainers ?? []), ...spec.containers]) {
+      assert.deepEqual(Object.keys(resources?.requests ?? {}), ['cpu', 'memory'], name);
+      assert.match(JSON.stringify(securityContext), /"readOnlyRootFilesystem":true,"runAsNonRoot":true/);
+    }
+  }
+});
+
+test("an affinity from the values does not let a pod with the first token onto the witness's machines", async () => {
+  const terms = 'affinity.nodeAffinity.requiredDuringSchedulingIgnoredDuringExecution.nodeSelectorTerms';
+  const pools = ['one', 'two'].flatMap((pool, at) => [
+    `${terms}[${at}].matchExpressions[0].key=${pool}`,
+    `${terms}[${at}].matchExpressions[0].operator=Exists`,
+  ]);
+  const inAnIdc = /"one".*"values":\["a","b"\].*"two".*"values":\["a","b"\]/;
+  assert.deepEqual(await podsWith(inAnIdc, ...pools), ['pollux-change-0', 'pollux-test']);
+});
+
+test('the file of groups has the policy from the values, and a mistyped setting is refused', async () => {
+  const manifests = await renderChart(
+    ZONES,
+    'redis.enabled=true,redis.policy=majority,redis.onShortage=degrade',
+  );
+  const { main } = parse(
+    manifests.find(({ data }) => data?.['groups.yaml'])?.data?.['groups.yaml'] ?? '',
+  ).groups;
+  assert.deepEqual([main.policy, main.onShortage, main.servers.length], ['majority', 'degrade', 4]);
+  await assert.rejects(
+    renderChart(ZONES, 'redis.enabled=true,redis.settings.maxmemory-polcy=noeviction'),
+    /"maxmemory-polcy".*maxmemory-policy/,
+  );
+});
+
+// `helm upgrade --reuse-values` replaces the new chart's defaults with those of the installed one.
+test(
+  'the defaults of 0.5.0 give the same objects as the present ones',
+  leftOutIf(whyNoFormer('feeede52')),
+  async (t) => {
+    const { source, remove } = unpackFormer('feeede52', 'deploy/kubernetes/values.yaml');
+    t.after(remove);
+    const mixed = join(source, 'deploy/kubernetes');
+    cpSync(CHART, mixed, { recursive: true, force: false });
+    const settings = [ZONES, EVERYTHING, 'image=pollux:any'];
+    assert.deepEqual(await renderChartAt(mixed, ...settings), await renderChart(...settings));
+  },
+);

@@ -30,7 +30,6 @@ const NOT_ABOUT_SERVERS = real(
   'any-text',
   'applications',
   'archive',
-  'chart',
   'console',
   'console-actions',
   'console-governance',

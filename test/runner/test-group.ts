@@ -14,7 +14,7 @@ const USES_THE_CLOCK = /performance\.now|Date\.now|processorMs|\/eventually\.ts'
 export const isTestFile = (file: string): boolean =>
   file.endsWith('.test.ts') && !file.startsWith('test/imports/planted/');
 
-/** The files of `test/faults` and `test/interop` that start processes. Each runs its own cases side by side. */
+/** The files of `test/faults`, `test/interop` and `test/kubernetes` that start processes. Each runs its own cases side by side. */
 const fillsTheMachine = (file: string): boolean => file.endsWith('.real.test.ts');
 
 /** The group of the test file with this path from the root and this source text. */

@@ -15,6 +15,7 @@ export const LONG_PARTS = [
   'governance',
   'topics',
   'soak',
+  'kubernetes',
   'tools',
 ] as const;
 export type LongPart = (typeof LONG_PARTS)[number];

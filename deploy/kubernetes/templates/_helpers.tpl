@@ -43,42 +43,9 @@ needs. The argument is a list of the root context and these keys. */}}
       {{- end }}
 {{- end }}
 
-{{/* Service links are off, because they would set variables that begin with POLLUX_, which the command line reads. */}}
-{{- define "pollux.pod" -}}
-automountServiceAccountToken: false
-enableServiceLinks: false
-imagePullSecrets: {{ toJson .Values.imagePullSecrets }}
-securityContext:
-  runAsNonRoot: true
-  runAsUser: 1000
-  runAsGroup: 1000
-  fsGroup: 1000
-  fsGroupChangePolicy: OnRootMismatch
-  seccompProfile: { type: RuntimeDefault }
-{{- end }}
-
-{{/* Keeps a pod that has the first token off the witness's machines. */}}
-{{- define "pollux.inAnIdc" -}}
-{{- $zones := list }}
-{{- range .Values.sites }}
-{{- if eq .kind "idc" }}
-{{- $zones = append $zones .zone }}
-{{- end }}
-{{- end -}}
-affinity:
-  nodeAffinity:
-    requiredDuringSchedulingIgnoredDuringExecution:
-      nodeSelectorTerms:
-        - matchExpressions: [{ key: {{ quote .Values.zoneLabel }}, operator: In, values: {{ toJson $zones }} }]
-{{- end }}
-
 {{/* Renders the items of a list from values.yaml, to extend a list in a template. An empty list renders nothing. */}}
 {{- define "pollux.items" -}}
 {{- with . }}{{ toYaml . }}{{ end }}
-{{- end }}
-
-{{- define "pollux.confined" -}}
-securityContext: { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
 {{- end }}
 
 {{/* The settings that all StatefulSets share. The argument is a list of the root context and the size of the volume.
@@ -95,12 +62,12 @@ volumeClaimTemplates:
       {{- end }}
 {{- end }}
 
-{{/* A PodDisruptionBudget for the pods whose label `app` equals the argument. */}}
+{{/* A PodDisruptionBudget for some pods. The argument is a list of the root context and the value of their label `app`. */}}
 {{- define "pollux.budget" -}}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
-metadata: { name: {{ . }} }
+{{ include "pollux.metadata" . }}
 spec:
   maxUnavailable: 1
-  selector: { matchLabels: { app: {{ . }} } }
+  selector: { matchLabels: { app: {{ last . }} } }
 {{- end }}

@@ -1,6 +1,6 @@
 {{- if .Values.gateway.replicas }}
 {{- $app := printf "%s-gateway" .Release.Name }}
-{{- include "pollux.budget" $app }}
+{{- include "pollux.budget" (list $ $app) }}
 {{- range $key, $site := .Values.sites }}
 {{- if eq $site.kind "idc" }}
 {{- $name := printf "%s-%s" $app $key }}
@@ -10,7 +10,7 @@
 ---
 apiVersion: cert-manager.io/v1
 kind: Certificate
-metadata: { name: {{ $name }} }
+{{ include "pollux.metadata" (list $ $name) }}
 spec:
   secretName: {{ $tlsSecret }}
   issuerRef: {{ toJson $.Values.tls.issuerRef }}
@@ -21,26 +21,26 @@ spec:
 ---
 apiVersion: v1
 kind: Service
-metadata: { name: {{ $name }} }
+{{ include "pollux.metadata" (list $ $name) }}
 spec:
   selector: { app: {{ $app }}, site: {{ quote $key }} }
   ports: [{ name: http, port: 7480 }]
 ---
 apiVersion: apps/v1
 kind: Deployment
-metadata: { name: {{ $name }} }
+{{ include "pollux.metadata" (list $ $name) }}
 spec:
   replicas: {{ $.Values.gateway.replicas }}
   selector: { matchLabels: { app: {{ $app }}, site: {{ quote $key }} } }
   template:
-    metadata: { labels: { app: {{ $app }}, site: {{ quote $key }} } }
+    metadata: {{ include "pollux.podMetadata" (list $ $.Values.gateway (dict "app" $app "site" $key)) }}
     spec:
-      {{- include "pollux.pod" $ | nindent 6 }}
-      nodeSelector: {{ dict $.Values.zoneLabel $site.zone | toJson }}
+      {{- include "pollux.pod" (list $ $.Values.gateway $site.zone) | nindent 6 }}
+      {{- include "pollux.spread" $app | nindent 6 }}
       containers:
         - name: gateway
           image: {{ quote $.Values.image }}
-          {{ include "pollux.confined" $ }}
+          {{ include "pollux.confined" (list $ $.Values.gateway) }}
           args:
             - gateway
             - --idc={{ $site.name }}
@@ -59,7 +59,9 @@ spec:
             {{- include "pollux.items" $.Values.gateway.extraEnv | nindent 12 }}
           resources: {{ toJson $.Values.gateway.resources }}
           # Not /healthz: all pods have the same logins, so a broker that refuses them would leave the Service without a pod.
-          readinessProbe: { httpGet: { path: /readyz, port: 7480 }, periodSeconds: 2 }
+          readinessProbe:
+            httpGet: { path: /readyz, port: 7480 }
+            {{- include "pollux.probeTiming" (list 2 3 $.Values.gateway.readinessProbe) | nindent 12 }}
           # Kubernetes removes a pod from its Service while it stops the pod, not before. So callers still arrive for a moment.
           lifecycle: { preStop: { exec: { command: [sleep, "5"] } } }
           volumeMounts:

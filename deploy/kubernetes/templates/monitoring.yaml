@@ -1,8 +1,9 @@
 {{- if .Values.monitoring.enabled }}
 {{- $app := .Release.Name }}
+{{- $labelled := dict "labels" .Values.monitoring.labels }}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
-metadata: { name: {{ $app }}, labels: {{ toJson .Values.monitoring.labels }} }
+{{ include "pollux.metadata" (list $ $app $labelled) }}
 spec:
   selector: { matchLabels: { app: {{ $app }} } }
   # Each node has an endpoint of its own, because Prometheus has to expect a different name in each node's certificate.
@@ -26,13 +27,13 @@ spec:
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
-metadata: { name: {{ $app }}, labels: {{ toJson .Values.monitoring.labels }} }
+{{ include "pollux.metadata" (list $ $app $labelled) }}
 spec:
   {{- .Files.Get "files/alerts.yml" | nindent 2 }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
-metadata: { name: {{ $app }}-forecasts, labels: {{ toJson .Values.monitoring.labels }} }
+{{ include "pollux.metadata" (list $ (printf "%s-forecasts" $app) $labelled) }}
 spec:
   {{- .Files.Get "files/forecasts.yml" | nindent 2 }}
 {{- end }}

@@ -3,7 +3,7 @@
 {{- $own := printf "{ matchExpressions: [{ key: app, operator: In, values: [%[1]s, %[1]s-gateway, %[1]s-redis, %[1]s-redis-apply, %[1]s-test] }] }" $app }}
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
-metadata: { name: {{ $app }} }
+{{ include "pollux.metadata" (list $ $app) }}
 spec:
   podSelector: {{ $own }}
   policyTypes: [Ingress]

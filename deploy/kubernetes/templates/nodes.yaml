@@ -30,7 +30,7 @@ backups: { directory: /var/lib/pollux/backups, intervalSeconds: 3600, keep: 48 }
 {{- $app := .Release.Name }}
 apiVersion: v1
 kind: ConfigMap
-metadata: { name: {{ $app }} }
+{{ include "pollux.metadata" (list $ $app) }}
 data:
   site.yaml: |
     {{- mergeOverwrite (include "pollux.configuration" . | fromYaml) .Values.configuration | toYaml | nindent 4 }}
@@ -39,7 +39,7 @@ data:
 # The nodes have to find each other before any of them is ready.
 apiVersion: v1
 kind: Service
-metadata: { name: {{ $app }}, labels: { app: {{ $app }} } }
+{{ include "pollux.metadata" (list $ $app (dict "labels" (dict "app" $app))) }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -49,7 +49,7 @@ spec:
     - { name: peer, port: 7401 }
     - { name: sentinel, port: 26379 }
 ---
-{{ include "pollux.budget" $app }}
+{{ include "pollux.budget" (list $ $app) }}
 {{- range $key, $site := .Values.sites }}
 {{- $name := printf "%s-%s" $app $key }}
 {{- /* Any node may found the tier, so the witness needs either the first token or its hash. */}}
@@ -58,22 +58,21 @@ spec:
 # Each node has a StatefulSet of its own, because one set cannot pin each of its pods to a certain zone.
 apiVersion: apps/v1
 kind: StatefulSet
-metadata: { name: {{ $name }} }
+{{ include "pollux.metadata" (list $ $name) }}
 spec:
   serviceName: {{ $app }}
   replicas: 1
   {{- include "pollux.stateful" (list $ $.Values.storage) | nindent 2 }}
   selector: { matchLabels: { app: {{ $app }}, node: {{ $name }} } }
   template:
-    metadata: { labels: { app: {{ $app }}, node: {{ $name }} } }
+    metadata: {{ include "pollux.podMetadata" (list $ dict (dict "app" $app "node" $name)) }}
     spec:
-      {{- include "pollux.pod" $ | nindent 6 }}
-      nodeSelector: {{ dict $.Values.zoneLabel $site.zone | toJson }}
+      {{- include "pollux.pod" (list $ dict $site.zone) | nindent 6 }}
       terminationGracePeriodSeconds: 15
       containers:
         - name: pollux
           image: {{ quote $.Values.image }}
-          {{ include "pollux.confined" $ }}
+          {{ include "pollux.confined" (list $ dict) }}
           env:
             {{- include "pollux.clientEnv" $ | nindent 12 }}
             {{- if $hasToken }}
@@ -81,8 +80,15 @@ spec:
             {{- end }}
             {{- include "pollux.items" $.Values.extraEnv | nindent 12 }}
           resources: {{ toJson $.Values.resources }}
-          readinessProbe: { httpGet: { path: /readyz, port: 7400 }, periodSeconds: 2 }
-          livenessProbe: { httpGet: { path: /healthz, port: 7400 }, periodSeconds: 10, failureThreshold: 6 }
+          startupProbe:
+            httpGet: { path: /healthz, port: 7400 }
+            {{- include "pollux.probeTiming" (list 2 300 $.Values.startupProbe) | nindent 12 }}
+          readinessProbe:
+            httpGet: { path: /readyz, port: 7400 }
+            {{- include "pollux.probeTiming" (list 2 3 $.Values.readinessProbe) | nindent 12 }}
+          livenessProbe:
+            httpGet: { path: /healthz, port: 7400 }
+            {{- include "pollux.probeTiming" (list 10 6 $.Values.livenessProbe) | nindent 12 }}
           volumeMounts:
             - { name: data, mountPath: /var/lib/pollux }
             - { name: config, mountPath: /etc/pollux }
@@ -108,7 +114,7 @@ spec:
 ---
 apiVersion: cert-manager.io/v1
 kind: Certificate
-metadata: { name: {{ $name }} }
+{{ include "pollux.metadata" (list $ $name) }}
 spec:
   secretName: {{ $name }}-tls
   issuerRef: {{ toJson . }}

@@ -117,12 +117,23 @@ async function writeFolders(
   }
 }
 
-function nextText(
+/** The name of a pod in a headless Service of Kubernetes. */
+const POD_HOST = /\.svc(\.cluster\.local)?$/;
+
+const hostOf = ({ httpUrl }: NodeEntry): string => new URL(httpUrl).hostname;
+
+const stepsForKubernetes = (paint: Paint): string =>
+  section(
+    paint,
+    'ON KUBERNETES',
+    'Create the Secrets from these files, and install the Helm chart: see docs/guides/kubernetes.md.',
+  );
+
+function stepsForHosts(
   paint: Paint,
   { out, rocketmq, plainClients }: Options,
   nodes: readonly NodeEntry[],
 ): string {
-  const rows = nodes.map(({ name, site, httpUrl }) => [join(out, name), site, new URL(httpUrl).hostname]);
   const onHost = [
     'useradd --system --home-dir /var/lib/pollux --shell /usr/sbin/nologin pollux',
     'chown -R pollux: /etc/pollux',
@@ -140,7 +151,6 @@ function nextText(
     ...(plainClients ? [] : ['export JAVA_OPT=-Dtls.enable=true']),
   ];
   return [
-    `${table(paint, ['FOLDER', 'SITE', 'HOST'], rows)}\n`,
     section(paint, 'ON EACH HOST, WITH ITS FOLDER COPIED TO /etc/pollux', lineList(onHost)),
     section(paint, 'THEN HERE', lineList(here)),
     section(
@@ -148,6 +158,16 @@ function nextText(
       'WHERE MQADMIN IS TO CHANGE ROUTES OR ELECT MASTERS',
       rocketmq ? lineList(forMqadmin) : '',
     ),
+  ].join('');
+}
+
+function nextText(paint: Paint, options: Options, nodes: readonly NodeEntry[]): string {
+  const { out } = options;
+  const rows = nodes.map((node) => [join(out, node.name), node.site, hostOf(node)]);
+  const arePods = nodes.every((node) => POD_HOST.test(hostOf(node)));
+  return [
+    `${table(paint, ['FOLDER', 'SITE', 'HOST'], rows)}\n`,
+    arePods ? stepsForKubernetes(paint) : stepsForHosts(paint, options, nodes),
     `\nKeep ${out} in a safe place: certificates are renewed with its ${AUTHORITY_FILES.key}, and a backup needs its steering-secret.`,
   ].join('');
 }

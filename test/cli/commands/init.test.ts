@@ -148,3 +148,9 @@ for (const options of [['--rocketmq'], []])
     saveNodeFile(file);
     assert.deepEqual(gaps(), ['unsignedOperators', 'unsignedBrokers']);
   });
+
+test('the names of pods get the steps for Kubernetes instead of those for systemd', async () => {
+  const { text } = await init('pods', ...['a', 'b', 'w'].map((site) => `pollux-${site}-0.pollux.pollux.svc`));
+  assert.match(text, /ON KUBERNETES/);
+  assert.doesNotMatch(text, /systemctl/);
+});

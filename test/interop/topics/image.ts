@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestContext } from 'node:test';
-import { buildImage, run, ULIMITS } from '../../support/container-image.ts';
+import { ImageStore, packInto, ULIMITS } from '../../support/container-image.ts';
 import { eventually } from '../../support/eventually.ts';
 import { freePort } from '../../support/ports.ts';
 import { repeatOn } from '../../support/repeat-on.ts';
@@ -18,14 +18,15 @@ const IMAGE = 'localhost/pollux:test';
 /** Starts the container with the same restrictions as the Helm chart sets. Returns the gateway's URL. */
 async function startGatewayFromImage(t: TestContext, { redis, kafka }: Ground): Promise<string> {
   const directory = mkdtempSync(join(tmpdir(), 'pollux-image-'));
-  const podman = await buildImage(join(directory, 'image'), IMAGE);
+  const store = new ImageStore(join(directory, 'image'));
   t.after(async () => {
-    await podman('rm', '--all', '--force', '--time', '0');
-    await run('umount', join(directory, 'image/store/overlay')).catch(() => 'podman has unmounted it');
+    await store.close();
     rmSync(directory, { recursive: true, force: true });
   });
+  await packInto(join(directory, 'release'));
+  await store.fromPackage(IMAGE, join(directory, 'release'));
   const address = `127.0.0.1:${await freePort()}`;
-  await podman(
+  await store.podman(
     'run',
     '--detach',
     '--name=gateway',
