@@ -5,7 +5,7 @@ import { resolveBroker } from '../jars.ts';
 import { testRows } from '../row-tests.ts';
 import { DAMAGED_MASTER, FAULTY_SLAVE, ON_THREE_BROKERS, RETURNING_SLAVE } from './losses/comparisons.ts';
 import { EPOCH_FILES, LOST_EPOCHS } from './losses/epoch-files.ts';
-import { FULL_DISKS } from './losses/full-disk.ts';
+import { FULL_DISKS, TIMERS_ON_FULL_DISK } from './losses/full-disk.ts';
 import { POSITIONS, PROMPT_EXPIRY, UNCONFIRMED_GROUP } from './losses/positions.ts';
 import {
   BLOCKED_SUCCESSOR,
@@ -98,7 +98,12 @@ testRows(
       FAILED_REDELIVERY,
       RESET_OF_DELETED_TOPIC,
     ]),
-    ...rowsOn(pairWithIdleSuccessor, [OVERDUE_TIMER, ...RE_ELECTED_MASTER, ...POSITIONS]),
+    ...rowsOn(pairWithIdleSuccessor, [
+      OVERDUE_TIMER,
+      ...RE_ELECTED_MASTER,
+      ...POSITIONS,
+      TIMERS_ON_FULL_DISK,
+    ]),
     ...rowsOn(pairWithOldFaults, [...EPOCH_FILES, DELAYS_AT_STOP, ...FULL_DISKS]),
   ],
   ({ name }) => (ALWAYS_RUN.includes(name) ? {} : long('rocketmq')),

@@ -13,7 +13,7 @@ const DISK_MEGABYTES = 256;
 /** Longer than this ground's `haHousekeepingInterval`, after which a master gives a silent slave up. */
 const REACTION_MS = 5_000;
 const TIMER_MS = 3_000;
-/** For this long after their time, the timers find the disk full. The broker stores its progress once a second. */
+/** For this long after their time, the timers find the disk full. */
 const OVERDUE_MS = 2_500;
 /** Only compiled code goes on after a failed write, so the broker has to be warm. */
 const earlierBatch = (topic: string): Batch => ({ topic, name: 'earlier', count: 600 });
@@ -153,9 +153,10 @@ export const FULL_DISKS: readonly StagedRow[] = [
     what: 'a master without slaves neither acknowledges nor reports a message that its full disk has not taken',
     run: fillLoneMastersDisk,
   },
-  {
-    name: 'timers-on-full-disk',
-    what: 'timers that fall due while the disk is full are delivered, also after a restart',
-    run: fillDiskUnderTimers,
-  },
 ];
+
+export const TIMERS_ON_FULL_DISK: StagedRow = {
+  name: 'timers-on-full-disk',
+  what: 'timers that fall due while the disk is full are delivered, also after a restart',
+  run: fillDiskUnderTimers,
+};
