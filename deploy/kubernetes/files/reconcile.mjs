@@ -117,6 +117,8 @@ function moveMasterToRemainingServer(wanted, held) {
   change(['group', 'switchover', wanted.name, '--to', successor.id]);
 }
 
+const replicationIdIn = (info) => /master_replid:(\w+)/.exec(info)[1];
+
 /**
  * Deletes the data of a server that the tier has removed, which proves that the other servers have all its writes. pollux adds
  * only empty servers, so a later rollback or scale-up could not use the server's volume otherwise. The user `default` may run
@@ -134,12 +136,19 @@ async function emptyServer({ declaration: { access } }, entry) {
     commandTimeout: RETRY_FOR_MS.before,
   }).on('error', () => undefined);
   try {
-    if (!(await server.info('replication')).includes('master_link_status:down'))
-      throw new Error('it is not a slave without a master');
+    const info = await server.info('replication');
+    const [, masterHost, masterPort] =
+      /master_host:(\S+)\s+master_port:(\d+)\s+master_link_status:down/.exec(info) ?? [];
+    if (masterHost === undefined) throw new Error('it is not a slave without a master');
+    // With the group's replication id, the empty server would later continue at its old offset instead of copying the data.
+    // A server gets a new id when it becomes a master, and the transaction keeps every client from seeing it as one.
+    await server.multi().replicaof('NO', 'ONE').replicaof(masterHost, masterPort).exec();
+    if (replicationIdIn(await server.info('replication')) === replicationIdIn(info))
+      throw new Error('it has kept its replication id');
     await server.config('SET', 'replica-read-only', 'no');
     await server.flushall('ASYNC').finally(() => server.config('SET', 'replica-read-only', 'yes'));
     await server.save();
-    console.log(`${id} is empty now`);
+    console.log(`The chart has now deleted the data of ${id}, so that its volume can be used again.`);
   } catch (error) {
     console.log(
       `${id} keeps its data (${error.message}). Delete its volume claim before you scale up again.`,
@@ -259,6 +268,8 @@ try {
   const wanted = groupIn(WANTED);
   await { before, after, test }[STEP](wanted, wanted === null ? [] : readDefaults());
 } catch (error) {
-  console.log(`${error.message}\nThis step has failed.`);
+  console.log(
+    `${error.message}\nThis step has failed. If a pod does not run, see "Install" in docs/guides/kubernetes.md.`,
+  );
   process.exitCode = 1;
 }

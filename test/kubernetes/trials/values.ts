@@ -39,6 +39,21 @@ async function takesSettingsBack(installation: Installation): Promise<void> {
   await assertSetting(installation, 'notify-keyspace-events', '');
 }
 
+/** The key is older than every removal, so a server that has only continued at its former offset lacks it. */
+async function assertWholeCopies(installation: Installation): Promise<void> {
+  assert.deepEqual(await installation.servers(), ALL_SERVERS);
+  for (const server of ALL_SERVERS)
+    assert.equal(await installation.ask(server, 'get early'), 'kept\n', server);
+}
+
+/** Kubernetes refuses the new size of the volumes after the first hook has removed the servers, whose pods then keep running. */
+async function undoesFailedScaleDown(installation: Installation): Promise<void> {
+  await assert.rejects(installation.upgrade({ redis: { serversPerIdc: 1, storage: '5Gi' } }), /Forbidden/);
+  assert.equal((await installation.servers()).length, 2);
+  await installation.run(printed('Roll back', 0, { REVISION: '1' }));
+  await assertWholeCopies(installation);
+}
+
 async function scalesDownAndBack(installation: Installation, traffic: Traffic): Promise<void> {
   const { zone } = await installation.master();
   await installation.pollux(`group switchover main --to pollux-redis-${zone}-1`);
@@ -48,7 +63,7 @@ async function scalesDownAndBack(installation: Installation, traffic: Traffic): 
   await installation.helmTest();
   await traffic.assertWritesFlow();
   await installation.run(printed('Roll back', 0, { REVISION: '1' }));
-  assert.deepEqual(await installation.servers(), ALL_SERVERS);
+  await assertWholeCopies(installation);
   await installation.helmTest();
 }
 
@@ -64,6 +79,7 @@ export const changesOfValues: Trial = async (installation, step) => {
   await installation.createSecrets();
   await installation.install();
   const traffic = await Traffic.start(installation);
+  await installation.ask((await installation.master()).pod, 'set early kept');
   await step('no zombie stays under Redis', () => reapsOrphans(installation));
   await step('a mistake fails the upgrade and the test, and reaches no pod', () =>
     refusesMistakes(installation),
@@ -71,6 +87,9 @@ export const changesOfValues: Trial = async (installation, step) => {
   await step('a removed setting and a rollback take effect', () => takesSettingsBack(installation));
   await step("scaling down removes the master's pod, and a rollback brings it back", () =>
     scalesDownAndBack(installation, traffic),
+  );
+  await step('after a failed scale-down, a rollback gives each server all data', () =>
+    undoesFailedScaleDown(installation),
   );
   return traffic;
 };
