@@ -103,7 +103,9 @@ async function receive(
 ): Promise<Result<GatewayAnswer>> {
   const wish = parse('body', OPERATIONS.receive.body, body);
   if (!wish.ok) return wish;
-  const subscription = clients.subscribe(caller, reading, wish.value.tags);
+  // Generated clients send an empty list in place of one that the caller has not set.
+  const tags = wish.value.tags?.length === 0 ? undefined : wish.value.tags;
+  const subscription = clients.subscribe(caller, reading, tags);
   if (!subscription.ok) return subscription;
   const messages = await subscription.value.receive(wish.value, (end) => reply.raw.once('close', end));
   if (!messages.ok) {

@@ -7,7 +7,17 @@ import { OPERATIONS, outcomeSchema, outcomesSchema, receivedSchema, sendSchemas 
 
 type Named = Readonly<Record<string, z.ZodType>>;
 
-const sendFailureSchema = z.union([errorAnswerSchema, outcomeSchema, outcomesSchema]);
+/**
+ * A send has several forms of answer. Each is described as one object with optional fields, because a generated client takes the
+ * first alternative of a union that it can read, and so reads one message's outcome as an empty batch.
+ */
+const sendAnswerSchema = z
+  .object({ ...outcomeSchema.shape, ...outcomesSchema.shape })
+  .partial()
+  .meta({
+    description: 'The outcome of a single message, or `outcomes` with one entry for each message of a batch.',
+  });
+const sendFailureSchema = z.object({ ...sendAnswerSchema.shape, ...errorAnswerSchema.shape }).partial();
 
 const REQUESTS: Named = {
   Message: sendSchemas.one,
@@ -21,8 +31,7 @@ const REQUESTS: Named = {
 
 const ANSWERS: Named = {
   Outcome: outcomeSchema,
-  BatchOutcome: outcomesSchema,
-  SendAnswer: OPERATIONS.send.answer,
+  SendAnswer: sendAnswerSchema,
   SendFailure: sendFailureSchema,
   ReceivedMessage: receivedSchema,
   ReceiveAnswer: OPERATIONS.receive.answer,
@@ -44,6 +53,8 @@ function simplify(schema: unknown, json: z.core.JSONSchema.BaseSchema): void {
   // Client generators turn a `const` into an enumeration of strings, which the boolean `true` does not match.
   if (json.const === true) delete json.const;
   if (json.type === 'integer') json.format = 'int64';
+  // Without a format, a client for Go keeps only seven digits of a time.
+  if (json.type === 'number') json.format = 'double';
   // Leave out the list of refusal codes, so that a generated client does not fail on a code that a later release adds.
   if (schema === errorAnswerSchema.shape.error.shape.code) delete json.enum;
   delete json.propertyNames;
@@ -55,7 +66,11 @@ function componentsOf(named: Named, io: 'input' | 'output') {
   const { schemas } = z.toJSONSchema(registry, {
     io,
     uri: uriOf,
-    override: ({ zodSchema, jsonSchema }) => simplify(zodSchema, jsonSchema),
+    override({ zodSchema, jsonSchema }) {
+      simplify(zodSchema, jsonSchema);
+      // A later release may add fields to an answer. `false` makes clients refuse them, and a schema makes Java's class a map.
+      if (io === 'output' && jsonSchema.properties !== undefined) delete jsonSchema.additionalProperties;
+    },
   });
   return Object.fromEntries(
     Object.entries(schemas).map(([name, { $schema: _dialect, $id: _id, ...schema }]) => [name, schema]),
@@ -92,7 +107,10 @@ export function openApiOf(version: string) {
       parameters,
       requestBody: { content: contentOf(REQUESTS, body) },
       responses: {
-        200: { description: 'The request succeeded.', content: contentOf(ANSWERS, answer) },
+        200: {
+          description: 'The request succeeded.',
+          content: contentOf(ANSWERS, operationId === 'send' ? sendAnswerSchema : answer),
+        },
         default: failure,
       },
     };

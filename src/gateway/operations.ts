@@ -116,9 +116,9 @@ export const OPERATIONS = {
       max: z.int().min(1).max(messagesPerRequest).default(1),
       waitMs: z.int().min(0).max(longestWaitMs).default(20_000),
       leaseMs: lease,
-      tags: z.array(tagSchema).min(1).max(TAG_LIMITS.perConsumer).optional().meta({
+      tags: z.array(tagSchema).max(TAG_LIMITS.perConsumer).optional().meta({
         description:
-          'The tags to receive. The whole consumer group skips messages that have none of these tags, so all its callers must give the same tags.',
+          'The tags to receive. The whole consumer group skips messages that have none of these tags, so all its callers must give the same tags. An empty list means all messages.',
       }),
     }),
     answer: z.object({ messages: z.array(receivedSchema) }),

@@ -125,6 +125,15 @@ test("a receipt counts only with the group's token and under its own topic, and 
   assert.equal((await gateway.call('giveBack', { receipts: [held.receipt] })).status, 200);
 });
 
+test('an empty list of tags, as generated clients send it, means all messages', async (t) => {
+  const { redis, open } = await startGatewayStage(t);
+  const gateway = await open();
+  await redis.write('untagged');
+  await eventually('the message arrives', async () =>
+    /^200 .*"body":"untagged"/.test(textOf(await gateway.call('receive', { tags: [] }))),
+  );
+});
+
 test('a gateway forwards receipts to the one that holds their messages', async (t) => {
   const { redis, open, announced } = await startGatewayStage(t);
   const holder = await open();

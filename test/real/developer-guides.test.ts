@@ -4,24 +4,28 @@
  */
 import assert from 'node:assert/strict';
 import { execFile, spawnSync } from 'node:child_process';
-import { readFileSync, writeFileSync } from 'node:fs';
+import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { portsFrom } from '../../src/main/dev/local-tier.ts';
-import { codeBlocksOf } from '../manual/markdown.ts';
+import { codeBlocksOf, readText } from '../manual/markdown.ts';
+import { startMockSet } from '../released/mock-set.ts';
 import { placeClient } from '../support/client-package.ts';
 import { freeDevPort, startDev } from '../support/dev.ts';
 import { leftOutIf } from '../support/left-out.ts';
 import { long } from '../support/long.ts';
 import { startManualPager } from '../support/manual-pager.ts';
 import { polluxEntry } from '../support/pollux-process.ts';
+import { freePort } from '../support/ports.ts';
 import { repositoryRoot } from '../support/repository.ts';
 import { tierDirectory } from '../support/tier.ts';
+import { startReceiver } from '../support/webhook-receiver.ts';
 
 const GENERATOR = 'org.openapitools:openapi-generator-cli:7.16.0';
 /** The generated client needs pydantic 2, which Debian 12 lacks. */
 const PYTHON_PACKAGES = 'python=3.12 pydantic>=2 urllib3 python-dateutil';
+const PROGRAMS = join(repositoryRoot, 'test/real/processes/generated-clients');
 const COMMAND_LIMIT_MS = 600_000;
 
 /**
@@ -31,7 +35,7 @@ const MORE_PYTHON = `
 from pollux_gateway import ApiException, Batch, ExtendRequest, GiveBackRequest, ReceivedMessage
 assert ReceivedMessage.from_dict({**messages[0].to_dict(), "isResent": True}).is_resent
 batch = Batch(messages=[Message(body={"cents": 5}, tag="paid", properties={"a": "b"}), Message(body_base64="AP8=")])
-assert len(gateway.send("orders", SendRequest(batch)).actual_instance.outcomes) == 2
+assert len(gateway.send("orders", SendRequest(batch)).outcomes) == 2
 retried = set()
 while len(retried) < 2:
     for message in gateway.receive("orders", "billing", ReceiveRequest()).messages:
@@ -77,25 +81,83 @@ test('the guides for developers work as printed', long('governance'), async (t) 
     assert.match(await run(process.execPath, '--test'), /pass 3\n/);
   });
 
-  const missing = ['mvn', 'micromamba'].find((program) => spawnSync('which', [program]).status !== 0);
+  const missing = ['mvn', 'micromamba', 'go'].find((program) => spawnSync('which', [program]).status !== 0);
   await t.test(
-    'a generated Python client does every operation',
+    'generated clients do every operation',
     leftOutIf(missing ? `there is no ${missing}` : null),
     async () => {
       writeFileSync(join(folder, 'openapi.json'), await (await fetch(`${gateway}/openapi.json`)).text());
-      writeFileSync(join(folder, 'example.py'), `${blocksOf('gateway.md', 'python')[0]?.code}${MORE_PYTHON}`);
       await Promise.all([
         run('mvn', `-q -B dependency:copy -Dartifact=${GENERATOR} -DoutputDirectory=. -Dmdep.stripVersion`),
-        run('micromamba', `create -qy --no-pyc -p ./python -c conda-forge ${PYTHON_PACKAGES}`),
+        run('micromamba', `create -qy --no-pyc -p ./conda -c conda-forge ${PYTHON_PACKAGES}`),
       ]);
-      await run(
-        'java',
-        '-jar openapi-generator-cli.jar generate -i openapi.json -g python --package-name pollux_gateway',
+      for (const [options] of readText('docs/guides/gateway.md').matchAll(
+        /(?<=^ {4}openapi-generator-cli ).*/gm,
+      ))
+        await run('java', `-jar openapi-generator-cli.jar ${options}`);
+
+      writeFileSync(
+        join(folder, 'python/example.py'),
+        `${blocksOf('gateway.md', 'python')[0]?.code}${MORE_PYTHON}`,
       );
-      assert.equal(await run(join(folder, 'python/bin/python'), 'example.py'), 'hello\n404\n');
+      assert.equal(await run(join(folder, 'conda/bin/python'), 'python/example.py'), 'hello\n404\n');
+
+      await run('mvn', '-q -B -f java compile dependency:copy-dependencies -DincludeScope=runtime');
+      const classPath = 'java/target/classes:java/target/dependency/*';
+      assert.equal(await run('java', `-cp ${classPath} ${join(PROGRAMS, 'Generated.java')}`), 'passed\n');
+
+      cpSync(join(PROGRAMS, 'generated.go'), join(folder, 'go/example/main.go'));
+      // The generated module names a library that only its own tests use.
+      writeFileSync(join(folder, 'go/go.mod'), 'module gateway\n\ngo 1.18\n');
+      assert.equal(await run('env', `-C go GOCACHE=${folder}/go-cache go run ./example`), 'passed\n');
     },
   );
   await run(process.execPath, `${polluxEntry} application webhook-test --node http://127.0.0.1:${port}`);
   await pager.judge();
+  await dev.end();
+});
+
+test('without Redis, pollux dev applies its files to a RocketMQ set, and calls only a webhook on this machine', async (t) => {
+  const folder = tierDirectory();
+  const port = await freeDevPort();
+  const receiver = await startReceiver();
+  t.after(receiver.close);
+  for (const [name, webhook] of Object.entries({
+    shop: receiver.url,
+    billing: 'https://hooks.example.com/billing',
+  })) {
+    const topics = { [`${name}-events`]: { queues: { 'set-a': 2 } } };
+    const application = {
+      cluster: 'DefaultCluster',
+      name,
+      owner: 'team',
+      contact: 'team@example.com',
+      class: 'S3',
+      webhook,
+      topics,
+    };
+    writeFileSync(join(folder, `${name}.yaml`), JSON.stringify(application));
+  }
+  const line = [process.execPath, polluxEntry, 'dev', 'shop.yaml', 'billing.yaml', '--port', String(port)];
+  const dev = await startDev(t, line, folder, { PATH: folder }, /.*end everything/s);
+  assert.match(dev.welcome, /shop.yaml is applied again when a broker set registers.*No Redis runs/s);
+  const node = { rocketmqPort: portsFrom(port)('rocketmq', 0) };
+  const set = await startMockSet(node, 'set-a', `127.0.0.1:${await freePort()}`, 'idc-a');
+  t.after(set.stop);
+  await dev.says(/shop.yaml: applied.*billing.yaml: applied/s);
+  const pollux = (words: string) =>
+    promisify(execFile)(process.execPath, [
+      polluxEntry,
+      ...words.split(' '),
+      '--cluster=DefaultCluster',
+      '--node',
+      `http://127.0.0.1:${port}`,
+    ]);
+  await pollux('application webhook-test shop');
+  assert.deepEqual(
+    receiver.calls.map(({ type }) => type),
+    ['alert.raised', 'alert.cleared'],
+  );
+  await assert.rejects(pollux('application webhook-test billing'), /no webhook/);
   await dev.end();
 });
