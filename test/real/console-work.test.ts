@@ -229,7 +229,7 @@ test(
   async () => {
     const { page, main, click, confirm } = owner;
     await page.getByRole('link', { name: 'Open the dead letters' }).click();
-    await reads(main, /3 dead letters.*no such customer.*poison 1/);
+    await reads(main, /3 dead letters.*Message id.*key k.*no such customer.*poison 1/);
     await owner.check();
     await click('poison 1');
     await reads(owner.dialog, /Key k.*poison 1/);

@@ -1,5 +1,5 @@
 /**
- * The page that lists a consumer group's dead letters in one topic, with their reasons and bodies. The user
+ * The page that lists a consumer group's dead letters in one topic, with their ids, keys, reasons and bodies. The user
  * can select some, and resend or drop them.
  */
 import { useState } from 'preact/hooks';
@@ -85,6 +85,10 @@ function WholeLetter({ flow: { topic, consumerGroup, cluster }, id }: Props & { 
 
 const cellsOf = (flow: FlowDetailAnswer, letter: Letter) => [
   <>
+    <span class="anywhere">{letter.messageId}</span>
+    {letter.key !== null && <span class="muted small block anywhere">key {letter.key}</span>}
+  </>,
+  <>
     <span class="anywhere">{letter.reason || 'not recorded'}</span>
     <span class="muted small block">
       after {counted(letter.attempts, 'attempt')}
@@ -140,7 +144,7 @@ function List({
       {rows.length === 0 ? (
         <Empty>A message comes here when its last attempt has failed.</Empty>
       ) : (
-        <Table headings={['Failed at', 'Reason', 'Body']} rows={rows} />
+        <Table headings={['Failed at', 'Message id', 'Reason', 'Body']} rows={rows} />
       )}
       <div class="pager">
         {queryValue('after') !== '' && (
