@@ -27,6 +27,7 @@ export async function startDev(
   [program = '', ...words]: readonly string[],
   cwd: string,
   env = process.env,
+  isReady = /.*local-b has the master/s,
 ) {
   const child = spawn(program, words, { cwd, env, detached: true, stdio: ['pipe', 'pipe', 'inherit'] });
   const ended = once(child, 'exit');
@@ -37,7 +38,7 @@ export async function startDev(
   });
   const says = (pattern: RegExp) =>
     eventually(`it says ${pattern}`, () => pattern.exec(printed) ?? assert.fail(printed));
-  const [welcome] = await says(/.*local-b has the master/s);
+  const [welcome] = await says(isReady);
   return {
     welcome,
     says,

@@ -1,6 +1,6 @@
 /**
  * Applies the files of applications to the local tier. Their topics are placed on the local Redis groups,
- * whichever brokers the files name.
+ * whichever brokers the files name. In a tier without Redis, the topics stay as they are declared.
  */
 import { type Environment, readApplicationFile } from '../../cli/applications/file.ts';
 import { isChange, subjectOf } from '../../cli/applications/plan-text.ts';
@@ -11,7 +11,7 @@ import { messageOf } from '../../core/primitives/error-message.ts';
 import { sum } from '../../core/primitives/lists.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
-import type { LocalTier } from './local-tier.ts';
+import { type LocalTier, WEBHOOK_HOSTS } from './local-tier.ts';
 
 type Topic = ApplicationDeclaration['topics'][number];
 
@@ -67,6 +67,7 @@ async function addForeignTopics(
   declaration: Environment['declaration'],
   others: readonly Environment[],
 ): Promise<Result<null>> {
+  if (groups === null) return accepted(null);
   const declared = others.flatMap((one) => one.declaration.topics);
   const read = declaration.consumerGroups.flatMap((group) => group.topics ?? []);
   for (const name of new Set([...read, ...(declaration.writesTo ?? [])])) {
@@ -93,6 +94,9 @@ async function addForeignTopics(
   return accepted(null);
 }
 
+const isLocalWebhook = (webhook: unknown): boolean =>
+  typeof webhook === 'string' && URL.canParse(webhook) && WEBHOOK_HOSTS.includes(new URL(webhook).hostname);
+
 /**
  * Applies one declaration, and returns a line that describes the changes. `others` holds the declarations of
  * all files, because this application may use a topic that another file declares.
@@ -104,10 +108,14 @@ export async function applyLocally(
 ): Promise<Result<string>> {
   const { admin, settings } = tier;
   const { groups, cluster } = settings;
-  const { webhook: _webhook, topics, ...rest } = declaration;
+  const { webhook, topics, ...rest } = declaration;
   const added = await addForeignTopics(tier, declaration, others);
   if (!added.ok) return added;
-  const application = { ...rest, topics: topics.map((topic) => localTopic(topic, groups)) };
+  const application = {
+    ...rest,
+    ...(isLocalWebhook(webhook) && { webhook }),
+    topics: groups === null ? topics : topics.map((topic) => localTopic(topic, groups)),
+  };
   const answer = await admin.call('applicationApply', { query: { cluster }, body: { application } });
   if (!answer.ok) {
     const { failure } = answer;

@@ -4,7 +4,7 @@
  */
 
 import { spawnSync } from 'node:child_process';
-import { mkdirSync, mkdtempSync, rmSync, watchFile } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, rmSync, watchFile } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import type { Environment } from '../../cli/applications/file.ts';
@@ -18,12 +18,13 @@ import { ConfigurationError } from '../config.ts';
 import { polluxVersion } from '../version.ts';
 import { applyLocally, readDeclaration, whyNotAdded } from './applications.ts';
 import { type Listener, LocalTier, portsFrom } from './local-tier.ts';
-import { type Child, HOST } from './processes.ts';
+import { type Child, findRedis, HOST, missingRedisText } from './processes.ts';
 
 type Options = { readonly port: number; readonly data?: string };
 
 const WATCH_MS = 500;
 const CTRL_C = '\x03';
+const GROUPS = ['local-a', 'local-b'] as const;
 const EXAMPLE = { topic: 'orders', consumerGroup: 'billing' } as const;
 
 const say = (text: string): void => void process.stdout.write(forScreen(`${text}\n`));
@@ -47,19 +48,38 @@ function serviceHints({ urls, settings: { cluster } }: LocalTier, declared: read
   return lines.length === 0 ? '' : `\nA service gets its rules if you start it like this:\n${lines.join('')}`;
 }
 
-function welcome(tier: LocalTier, declared: readonly Environment[]): string {
-  const { urls, groups, settings } = tier;
-  const { portOf, cluster, directory, isDurable } = settings;
-  const addresses = (listener: Listener): string[] =>
-    urls.map((_, nth) => `${HOST}:${portOf(listener, nth)}`);
-  const gateway = `http://${HOST}:${portOf('gateway', 0)}`;
+function firstSteps(
+  { urls, settings }: LocalTier,
+  declared: readonly Environment[],
+  gateway: string,
+): string {
+  if (settings.groups === null)
+    return `No Redis runs. Start RocketMQ brokers with the addresses above as their name servers.
+Topics on Redis Streams need ${missingRedisText()}`;
   const [topic = EXAMPLE.topic] = declared.flatMap(({ declaration: { topics, consumerGroups } }) => [
     ...topics.map(({ name }) => name),
     ...consumerGroups.flatMap((group) => group.topics ?? []),
   ]);
   // The suggested commands include --node. Without it they would use POLLUX_NODES, which may name a
   // production tier that has the same topics.
-  const options = { node: urls[0], cluster };
+  const options = { node: urls[0], cluster: settings.cluster };
+  return `Try in another terminal:
+  ${commandLine('topic send', [topic, 'hello'], options)}
+  ${commandLine('topic tail', [topic], options)}
+  curl ${gateway}/v1/topics/${topic}/messages -d '{"body": "hello"}'`;
+}
+
+function welcome(tier: LocalTier, declared: readonly Environment[]): string {
+  const { urls, settings } = tier;
+  const { portOf, groups, directory, isDurable } = settings;
+  const addresses = (listener: Listener): string[] =>
+    urls.map((_, nth) => `${HOST}:${portOf(listener, nth)}`);
+  const gateway = `http://${HOST}:${portOf('gateway', 0)}`;
+  const killKeys =
+    groups === null
+      ? '  a, b    stop the node of idc-a or idc-b'
+      : `  1, 2    kill the master of ${groups.join(' or ')}
+  a, b    stop idc-a or idc-b, with its node and its Redis servers`;
   return `pollux is ready after ${process.uptime().toFixed(1)} s. Every program on this machine may use it, without a token.
 
 ${facts([
@@ -71,14 +91,10 @@ ${facts([
   ['data and logs', `${directory}${isDurable ? '' : ', deleted at the end'}`],
 ])}
 
-Try in another terminal:
-  ${commandLine('topic send', [topic, 'hello'], options)}
-  ${commandLine('topic tail', [topic], options)}
-  curl ${gateway}/v1/topics/${topic}/messages -d '{"body": "hello"}'
+${firstSteps(tier, declared, gateway)}
 ${serviceHints(tier, declared)}${otherTierWarning(urls)}
 Keys:
-  1, 2    kill the master of ${groups.map(({ name }) => name).join(' or ')}
-  a, b    stop idc-a or idc-b, with its node and its Redis servers
+${killKeys}
   r       start again what was killed or stopped
   Ctrl-C  end everything
 `;
@@ -138,6 +154,22 @@ async function narrate(tier: LocalTier): Promise<void> {
   }
 }
 
+/** Yields the name of each RocketMQ broker set once it has a master. Meanwhile it reports nodes that have failed. */
+async function* newBrokerSets({ admin, children, settings: { cluster } }: LocalTier): AsyncGenerator<string> {
+  let told: readonly string[] = [];
+  const list = () => admin.call('brokerSetList', {});
+  for await (const answer of follow(list, { everyMs: WATCH_MS, forMs: Number.POSITIVE_INFINITY })) {
+    const failures = children.flatMap(({ failure }) => failure ?? []);
+    const sets = answer.ok ? answer.value.brokerSets : [];
+    const names = sets
+      .filter((set) => set.cluster === cluster && set.master !== null)
+      .map(({ name }) => name);
+    for (const failure of failures) if (!told.includes(failure)) say(failure);
+    yield* names.filter((name) => !told.includes(name));
+    told = [...failures, ...names];
+  }
+}
+
 async function openGateway({ urls, settings: { cluster, portOf } }: LocalTier): Promise<void> {
   const { Gateway } = await import('../../gateway/server.ts');
   const port = portOf('gateway', 0);
@@ -177,25 +209,25 @@ async function serve(
 ): Promise<void> {
   const progress = progressOn({ stderr: process.stderr, isTTY: process.stderr.isTTY === true });
   await progress.during(
-    'starting three nodes and six Redis servers',
+    tier.groups.length === 0 ? 'starting three nodes' : 'starting three nodes and six Redis servers',
     Promise.all([tier.start(), openGateway(tier)]),
   );
   const apply = async (file: string): Promise<void> => {
     const read = await readDeclaration(file);
     for (const warning of read.ok ? read.value.warnings : []) say(`warning: ${warning}`);
     const applied = read.ok ? await applyLocally(tier, read.value, declared) : read;
-    say(
-      applied.ok
-        ? `${file}: ${applied.value}`
-        : `${applied.refusal.message}\nCorrect ${file}, and save it again.`,
-    );
+    const next =
+      read.ok && tier.groups.length === 0
+        ? `${file} is applied again when a broker set registers, and when you save it.`
+        : `Correct ${file}, and save it again.`;
+    say(applied.ok ? `${file}: ${applied.value}` : `${applied.refusal.message}\n${next}`);
   };
   let turn = Promise.resolve();
   const inTurn = (work: () => Promise<void>): Promise<void> => {
     turn = turn.then(work);
     return turn;
   };
-  if (files.length === 0) await declareExample(tier);
+  if (files.length === 0 && tier.groups.length > 0) await declareExample(tier);
   for (const file of files) {
     // `watchFile` polls the path, so it also notices when an editor saves by replacing the file.
     watchFile(file, { interval: WATCH_MS }, () => inTurn(() => apply(file)));
@@ -203,7 +235,11 @@ async function serve(
   }
   say(welcome(tier, declared));
   onKeys((key) => (key === CTRL_C ? process.emit('SIGINT') : inTurn(() => press(tier, key))));
-  await narrate(tier);
+  if (tier.groups.length > 0) return narrate(tier);
+  for await (const name of newBrokerSets(tier)) {
+    say(`the broker set ${name} has registered`);
+    for (const file of files) await inTurn(() => apply(file));
+  }
 }
 
 function onKeys(take: (key: string) => void): void {
@@ -242,11 +278,13 @@ async function prepare(files: readonly string[], { port, data }: Options) {
   mkdirSync(directory, { recursive: true, mode: 0o700 });
   if (data === undefined)
     process.once('exit', () => rmSync(directory, { recursive: true, force: true, maxRetries: 5 }));
+  // A folder that has Redis groups from an earlier run cannot do without them.
+  const hasRedis = findRedis() !== null || existsSync(join(directory, `${GROUPS[0]}-1`));
   const tier = new LocalTier({
     command: process.argv[1] ?? '',
     directory,
     cluster,
-    groups: ['local-a', 'local-b'],
+    groups: hasRedis ? GROUPS : null,
     isDurable: data !== undefined,
     portOf,
   });

@@ -10,7 +10,7 @@ import { follow } from '../../cli/ask.ts';
 import { failureText } from '../../cli/outcome.ts';
 import { type AdminAnswer, AdminClient } from '../../sdk/admin-client.ts';
 import { ConfigurationError } from '../config.ts';
-import { Child, checkPortIsFree, findRedis, HOST } from './processes.ts';
+import { Child, checkPortIsFree, findRedis, HOST, missingRedisText } from './processes.ts';
 
 const NODES = [
   { name: 'pollux-a', site: 'idc-a' },
@@ -30,6 +30,9 @@ export type Listener = keyof typeof PORT_OFFSETS;
 export const portsFrom = (first: number) => (listener: Listener, nth: number) =>
   first + PORT_OFFSETS[listener] + nth;
 
+/** The only hosts whose webhooks the nodes call, so that a rehearsal pages nobody. */
+export const WEBHOOK_HOSTS: readonly string[] = [HOST, 'localhost'];
+
 const START = { everyMs: 100, forMs: 90_000 } as const;
 const ANSWER_TIMEOUT_MS = 15_000;
 
@@ -38,7 +41,8 @@ export type LocalSettings = {
   readonly command: string;
   readonly directory: string;
   readonly cluster: string;
-  readonly groups: readonly [string, string];
+  /** The names of the two Redis groups, or null for a tier without Redis. */
+  readonly groups: readonly [string, string] | null;
   /** Whether Redis writes messages to disk, so that they survive a restart of all servers. */
   readonly isDurable: boolean;
   portOf(listener: Listener, nth: number): number;
@@ -75,8 +79,11 @@ function prepareNodes({ command, directory, portOf }: LocalSettings): Child[] {
     peerSecret: secret('peer-secret'),
     operatorToken: secret('admin-token'),
     redis: { steeringSecret: secret('steering-secret') },
-    // Every heartbeat comes from loopback, whichever address it announces, as if it had passed a NAT gateway.
-    governance: { services: { allowedRanges: serviceRanges(), natRanges: ['127.0.0.0/8'] } },
+    governance: {
+      // Every heartbeat comes from loopback, whichever address it announces, as if it had passed a NAT gateway.
+      services: { allowedRanges: serviceRanges(), natRanges: ['127.0.0.0/8'] },
+      webhooks: { allowedHosts: WEBHOOK_HOSTS },
+    },
   };
   return NODES.map(({ name, site }, nth) => {
     const file = join(directory, `${name}.yaml`);
@@ -94,7 +101,9 @@ function prepareNodes({ command, directory, portOf }: LocalSettings): Child[] {
 }
 
 function prepareGroups({ directory, groups, isDurable, portOf }: LocalSettings) {
+  if (groups === null) return [];
   const program = findRedis();
+  if (program === null) throw new ConfigurationError(`it needs ${missingRedisText()}`);
   const prepare = <Site extends string>(id: string, site: Site, port: number) => {
     const folder = join(directory, id);
     const file = join(folder, 'redis.conf');
@@ -133,7 +142,7 @@ export class LocalTier {
   #isStopped = false;
 
   /**
-   * Throws ConfigurationError if this machine has no Redis, or if the folder's data was created with another
+   * Throws ConfigurationError if the groups need a Redis that this machine lacks, or if the folder's data was created with another
    * port or cluster.
    */
   constructor(settings: LocalSettings) {
@@ -173,7 +182,12 @@ export class LocalTier {
     await this.#until(
       'the nodes have founded no tier',
       () => this.admin.call('upgrade', {}),
-      ({ finished }) => finished,
+      ({ finished, featureLevel }) => finished && featureLevel > 0,
+    );
+    await this.#until(
+      'the nodes have no leader',
+      () => this.admin.call('groupList', {}),
+      ({ stale }) => !stale,
     );
     await Promise.all(this.groups.map((group) => this.#declare(group)));
   }

@@ -13,19 +13,19 @@ const OLDEST_REDIS = 7;
 const STOP_TIMEOUT_MS = 3_000;
 const LOG_LINES_SHOWN = 3;
 
-export function findRedis(): string {
-  const found = ['redis-server', 'valkey-server'].find(
+/** The program of Redis or Valkey, or null if the PATH has none that is new enough. */
+export const findRedis = (): string | null =>
+  ['redis-server', 'valkey-server'].find(
     (program) =>
       Number(/v=(\d+)/.exec(String(spawnSync(program, ['--version']).stdout))?.[1]) >= OLDEST_REDIS,
-  );
-  if (found !== undefined) return found;
+  ) ?? null;
+
+export function missingRedisText(): string {
   const advice =
     process.platform === 'darwin'
       ? '`brew install valkey`'
       : '`sudo apt-get install redis-server` or `sudo dnf install valkey`';
-  throw new ConfigurationError(
-    `it needs redis-server or valkey-server ${OLDEST_REDIS} or newer on the PATH. Install one with ${advice}.`,
-  );
+  return `redis-server or valkey-server ${OLDEST_REDIS} or newer on the PATH. Install one with ${advice}.`;
 }
 
 export async function checkPortIsFree(port: number): Promise<void> {
