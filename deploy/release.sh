@@ -7,9 +7,10 @@ usage() {
   cat <<'END'
 usage: deploy/release.sh [DIRECTORY]
 
-Builds the two npm packages, the Helm chart, and the three jars with their POMs from the current commit, and lists their
-checksums in SHA256SUMS. DIRECTORY has to be new or empty; the default is dist/release/VERSION-COMMIT.
-The script needs Linux, git, Node.js, a JDK, Maven and Helm. It runs no tests, and publishes nothing.
+Builds the Linux archive, the Debian package, the two npm packages, the Helm chart, and the three jars with their POMs from the
+current commit, and lists their checksums in SHA256SUMS. The first two hold the Node.js that runs this script.
+DIRECTORY has to be new or empty; the default is dist/release/VERSION-COMMIT.
+The script needs Linux, git, Node.js, a JDK, Maven, Helm and dpkg-deb. It runs no tests, and publishes nothing.
 END
 }
 
@@ -27,7 +28,7 @@ case "$#:${1:-}" in
 esac
 
 need_node
-for tool in git javac mvn helm sha256sum; do
+for tool in git javac mvn helm dpkg-deb sha256sum; do
   command -v $tool >/dev/null || fail "no '$tool' on the PATH: install it, then run this again"
 done
 [ -e "$root/.git" ] || fail "$root is not a git clone, and a release is built from a commit"
@@ -74,9 +75,10 @@ step 'install npm packages' npm ci --include=dev --ignore-scripts --loglevel=err
 # The script `prepare` builds both packages, so it has to run even if the user's npm ignores scripts.
 step 'build the package' npm pack --ignore-scripts=false --loglevel=error --pack-destination "$files" >&2
 step 'pack the package for clients' npm pack ./dist/client --loglevel=error --pack-destination "$files" >&2
+step 'build the Linux archive and the Debian package' deploy/linux/build.sh "$files/pollux-$version.tgz" "$files"
 
 cd "$files"
-sha256sum pollux-* >SHA256SUMS
+sha256sum pollux* >SHA256SUMS
 cp -- * "$target"
 cat SHA256SUMS
 say "pollux $version, built from commit $commit, is in $target"

@@ -303,8 +303,10 @@ need_tools_of_longer_runs() {
   need_file '/usr/lib/python3/dist-packages/redis/__init__.py' python3-redis
   need_tool javac default-jdk-headless
   need_tool mvn maven
-  # For the gateway's examples.
-  if has operations "${named[@]}"; then need_tool go golang-go; fi
+  # For the gateway's examples and generated clients.
+  if has operations "${named[@]}" || has governance "${named[@]}"; then need_tool go golang-go; fi
+  # For the minimal Debian in which the files of a release are installed.
+  if has operations "${named[@]}"; then need_tool debootstrap debootstrap; fi
   if has operations "${named[@]}" && ! command -v nginx >/dev/null; then
     step 'unpack nginx' unpack_packages "$scratch/nginx" bookworm nginx
     PATH=$PATH:$scratch/nginx/usr/sbin

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import {
   appendFileSync,
+  chmodSync,
   cpSync,
   mkdirSync,
   mkdtempSync,
@@ -12,12 +13,17 @@ import {
 } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { after, before, describe, it } from 'node:test';
+import { after, before, describe, it, type TestContext } from 'node:test';
 import { polluxVersion } from '../../src/main/version.ts';
+import { findJars, VERSIONS } from '../interop/rocketmq/jars.ts';
 import { codeBlocksOf, readText } from '../manual/markdown.ts';
+import { LEFT_OUT, leftOutIf } from '../support/left-out.ts';
 import { longFile } from '../support/long.ts';
 import { copyCheckout, run } from '../support/tarball.ts';
-import { testStartPages } from './start-pages.ts';
+import { changesOver, FORMER_RELEASE } from './change-over.ts';
+import { whyNoFormer } from './former-build.ts';
+import { linuxFilesIn, testLinuxFiles } from './linux-files.ts';
+import { follow, noSites, testStartPages, unpack } from './start-pages.ts';
 
 longFile('operations');
 
@@ -33,8 +39,12 @@ const JARS = {
 };
 
 const directory = realpathSync(mkdtempSync(join(tmpdir(), 'pollux-release-')));
-const release = join(directory, 'the release');
+/** With this variable, the tests take the files that `deploy/release.sh` has already built. */
+const { RELEASE_FILES } = process.env;
+const release = RELEASE_FILES ?? join(directory, 'the release');
 
+// Some tests run a node as the user pollux.
+chmodSync(directory, 0o755);
 after(() => rmSync(directory, { recursive: true, force: true }));
 
 async function installAsPrinted(folder: string, page: string): Promise<void> {
@@ -44,6 +54,21 @@ async function installAsPrinted(folder: string, page: string): Promise<void> {
     cpSync(join(release, file), join(folder, file));
   const printed = await run(folder, 'bash', '-ec', `${commands}command -v pollux`);
   assert.ok(printed.trimEnd().split('\n').at(-1)?.startsWith(`${folder}/`), printed);
+}
+
+async function followJavaPage(t: TestContext, springBoot: string): Promise<void> {
+  const page = 'docs/start/java.md';
+  const jars = await findJars(() => undefined);
+  if ('why' in jars) return t.skip(LEFT_OUT + jars.why);
+  const text = readText(page).replace(/(?<=starter-parent<\/artifactId>\s*<version>)[^<]+/, springBoot);
+  const install = async (folder: string): Promise<void> => {
+    cpSync(release, folder, { recursive: true });
+    const [commands] = /^ {4}tar .*\n(?: {4}.*\n)*/m.exec(text) ?? assert.fail(`${page} installs nothing`);
+    unpack(text, folder);
+    // The page runs without a route out, so Maven fetches its files now.
+    await run(folder, 'bash', '-ec', `${commands}mvn -q package; rm -r target`);
+  };
+  await follow(t, page, install, { jars: jars.classPath(VERSIONS.newest).split(':'), text });
 }
 
 it('the script refuses an unknown option, a directory with files, another version and uncommitted changes', async () => {
@@ -72,6 +97,7 @@ it('the script refuses an unknown option, a directory with files, another versio
 
 describe('the files of a release', () => {
   before(async () => {
+    if (RELEASE_FILES !== undefined) return;
     const checkout = join(directory, 'checkout');
     await copyCheckout(checkout);
     writeFileSync(join(checkout, 'docs/untracked.md'), '');
@@ -84,9 +110,11 @@ describe('the files of a release', () => {
       PACKAGE,
       CLIENT,
       CHART,
+      ...linuxFilesIn(release),
       `pollux-rocketmq-parent-${version}.pom`,
       ...Object.keys(JARS).flatMap((name) => [`${name}-${version}.jar`, `${name}-${version}.pom`]),
     ].sort();
+    assert.equal(linuxFilesIn(release).length, 2);
     assert.deepEqual(readdirSync(release).sort(), ['SHA256SUMS', ...expected]);
     const checked = await run(release, 'sha256sum', '--check', 'SHA256SUMS');
     assert.deepEqual(checked.match(/^[^:\n]+/gm)?.sort(), expected);
@@ -112,7 +140,7 @@ describe('the files of a release', () => {
 
   it('are installed by the upgrade page before the node is restarted', async () => {
     const prefix = join(directory, 'usr-local');
-    mkdirSync(join(prefix, 'bin'), { recursive: true });
+    for (const folder of ['bin', 'lib']) mkdirSync(join(prefix, folder), { recursive: true });
     writeFileSync(join(prefix, 'bin/pollux'), '#!/bin/sh\necho former\n', { mode: 0o755 });
     const commands = codeBlocksOf(readText('docs/guides/upgrade.md'))
       .filter(({ language }) => language === 'sh host')
@@ -127,4 +155,17 @@ describe('the files of a release', () => {
   });
 
   testStartPages(installAsPrinted);
+
+  for (const springBoot of ['3.5.16', '2.7.18'])
+    it(`a Java team gets a backlog alert, with Spring Boot ${springBoot}`, leftOutIf(noSites), (t) =>
+      followJavaPage(t, springBoot),
+    );
+
+  testLinuxFiles(release, directory);
+
+  it(
+    'a tier of 0.5.0 changes over to the Debian package',
+    leftOutIf(noSites ?? whyNoFormer(FORMER_RELEASE)),
+    (t) => changesOver(t, release, join(directory, 'change-over')),
+  );
 });

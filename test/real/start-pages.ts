@@ -19,8 +19,9 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { polluxVersion } from '../../src/main/version.ts';
 import { BROKER_HOOK, findJars, VERSIONS } from '../interop/rocketmq/jars.ts';
 import { codeBlocksOf, readText } from '../manual/markdown.ts';
 import { eventually, WAIT_LIMIT_MS } from '../support/eventually.ts';
@@ -60,11 +61,12 @@ function stepsOf(blocks: readonly string[]): string[] {
   return steps.toSpliced(firstStop, 0, AWAIT_VERDICT);
 }
 
-/** Saves the page's programs into the folder, and returns its shell blocks. */
-function unpack(page: string, folder: string): string[] {
-  const blocks = codeBlocksOf(readText(page));
+/** Saves the programs of a page with this text into the folder, and returns its shell blocks. */
+export function unpack(text: string, folder: string): string[] {
+  const blocks = codeBlocksOf(text);
   for (const { code, lead } of blocks.filter(({ language }) => language !== 'sh')) {
-    const name = /as `([\w.-]+)`:$/.exec(lead)?.[1] ?? assert.fail(`no file name in: ${lead}`);
+    const name = /as `([\w./-]+)`:$/.exec(lead)?.[1] ?? assert.fail(`no file name in: ${lead}`);
+    mkdirSync(dirname(join(folder, name)), { recursive: true });
     writeFileSync(join(folder, name), code);
   }
   return blocks
@@ -92,14 +94,32 @@ function placeJars(folder: string, home: string, jars: readonly string[]): void 
   if (jars.length > 0 && !existsSync(brokerJar)) copyFileSync(BROKER_HOOK, brokerJar);
 }
 
+type FollowOptions = {
+  /** RocketMQ's jars. */
+  readonly jars?: readonly string[];
+  /** The root folder of another Linux, in which the page runs with only that system's programs. */
+  readonly root?: string;
+  /** The page's text, if the reader changes it. */
+  readonly text?: string;
+};
+
+/** The command that runs the page's script in the folder. */
+function shellIn(folder: string, root: string | undefined): string[] {
+  const isolated = ['unshare', '--pid', '--kill-child', '--mount-proc'];
+  if (root === undefined) return [...isolated, 'bash', 'page.sh'];
+  const mounts = `mount --rbind /dev ${root}/dev; mount -t proc proc ${root}/proc`;
+  const enter = `exec chroot ${root} env -C ${folder.slice(root.length)} bash page.sh`;
+  return [...isolated, 'sh', '-ec', `${mounts}; ${enter}`];
+}
+
 export async function follow(
   t: TestContext,
   page: string,
   install: Install,
-  jars: readonly string[] = [],
+  { jars = [], root, text = readText(page) }: FollowOptions = {},
 ): Promise<void> {
   const sites = await createSites();
-  const folder = mkdtempSync(join(tmpdir(), 'pollux-start-'));
+  const folder = mkdtempSync(join(root === undefined ? tmpdir() : join(root, 'tmp'), 'pollux-start-'));
   const pager = await startManualPager(page, sites.callerAddress);
   t.after(async () => {
     pager.close();
@@ -109,17 +129,17 @@ export async function follow(
   await install(folder, page);
   const home = join(folder, 'rocketmq');
   placeJars(folder, home, jars);
-  const blocks = unpack(page, folder);
+  const blocks = unpack(text, folder);
   assert.ok(blocks.length > 2, `${page} has only ${blocks.length} shell blocks`);
   const steps = stepsOf(blocks);
   const script = steps.map((code) => `${code}echo '${BLOCK_DONE}'\n`).join('');
   writeFileSync(join(folder, 'page.sh'), `set -e\nexec 2>&1\n${script}`);
 
   const host = await sites.host('idc-a', 'reader');
-  const shell = host.spawn(['unshare', '--pid', '--kill-child', '--mount-proc', 'bash', 'page.sh'], {
+  const shell = host.spawn(shellIn(folder, root), {
     cwd: folder,
     env: {
-      PATH: `${folder}/node_modules/.bin:${folder}/tools/bin:${process.env['PATH']}`,
+      PATH: `${folder}/node_modules/.bin:${folder}/tools/bin:${folder}/pollux-${polluxVersion()}/bin:${process.env['PATH']}`,
       NO_COLOR: '1',
       ROCKETMQ_HOME: home,
       JAVA_TOOL_OPTIONS,
@@ -151,7 +171,7 @@ export async function follow(
   }
 }
 
-/** Declares one test for each start page. */
+/** Declares one test for each start page but that for Java, which needs the files of a release. */
 export function testStartPages(install: Install): void {
   test('an application developer sends and receives a message', leftOutIf(noSites), (t) =>
     follow(t, 'docs/start/applications.md', install),
@@ -164,6 +184,6 @@ export function testStartPages(install: Install): void {
   test('a RocketMQ user starts a broker set and kills the master', leftOutIf(noSites), async (t) => {
     const jars = await findJars(() => undefined);
     if ('why' in jars) return t.skip(LEFT_OUT + jars.why);
-    await follow(t, 'docs/start/rocketmq.md', install, jars.classPath(VERSIONS.newest).split(':'));
+    await follow(t, 'docs/start/rocketmq.md', install, { jars: jars.classPath(VERSIONS.newest).split(':') });
   });
 }

@@ -86,11 +86,7 @@ function setWebhook(name: string): void {
 /** Runs the page's commands for a host. The test starts the unit's command as the unit's user, in place of systemd. */
 async function install(name: string, host: OwnHost): Promise<void> {
   cpSync(join(operator.home, 'pollux-tier', name), join(host.home, 'pollux-node'), { recursive: true });
-  const commands = pageBlock('host').replace(
-    'systemctl enable --now pollux',
-    'install -d -o pollux -m 700 /var/lib/pollux',
-  );
-  await host.run(commands);
+  await host.run(`systemctl() { :; }\n${pageBlock('npm')}${pageBlock('unit')}${pageBlock('host')}`);
   const command = /^ExecStart=(.*)$/m.exec(await host.run('cat /etc/systemd/system/pollux.service'))?.[1];
   const process = host.start(
     `exec setpriv --reuid pollux --regid pollux --clear-groups --pdeathsig KILL ${command} 2>log`,
@@ -229,6 +225,7 @@ after(async () => {
 test('the install page leads from the tarball to a healthy tier', async () => {
   const fresh: [string, OwnHost][] = [];
   for (const [name, site] of Object.entries(NODES)) fresh.push([name, await newHost(site)]);
+  await operator.run(pageBlock('npm'));
   await operator.run(
     pageBlock(
       'operator',

@@ -11,13 +11,13 @@ export type ManualPager = Awaited<ReturnType<typeof startManualPager>>;
 
 const WEBHOOKS = { operators: { environment: 'OPERATORS_WEBHOOK' } };
 
-/** `pollux dev` has no option for a webhook. So each of its nodes loads this module first, which edits the node's file. */
+/** `pollux dev` has no option for the operators' webhook. So each of its nodes loads this module first, which edits the node's file. */
 const ADDS_WEBHOOK = `
   import { readFileSync, writeFileSync } from 'node:fs';
   if (process.argv.includes('--dev')) {
     const file = process.argv[process.argv.indexOf('--config') + 1];
     const settings = JSON.parse(readFileSync(file, 'utf8'));
-    settings.governance.webhooks = ${JSON.stringify(WEBHOOKS)};
+    Object.assign(settings.governance.webhooks ??= {}, ${JSON.stringify(WEBHOOKS)});
     writeFileSync(file, JSON.stringify(settings));
   }`;
 

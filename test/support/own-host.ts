@@ -1,5 +1,5 @@
 /**
- * A host of `sites.ts` with its own `/etc`, `/usr/local` and `/var/lib`, so that a test can run the manual's commands as
+ * A host of `sites.ts` with its own `/etc`, `/usr` and `/var`, so that a test can run the manual's commands as
  * they are printed. What it writes there goes into overlays in a temporary folder. It needs root.
  */
 import { type ChildProcess, execFile } from 'node:child_process';
@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { promisify } from 'node:util';
 import type { Host } from './sites.ts';
 
-const OWN_FOLDERS = ['/etc', '/usr/local', '/var/lib'];
+const OWN_FOLDERS = ['/etc', '/usr', '/var'];
 
 export type OwnHost = {
   readonly address: string;

@@ -134,10 +134,13 @@ function stepsForHosts(
   { out, rocketmq, plainClients }: Options,
   nodes: readonly NodeEntry[],
 ): string {
-  const onHost = [
+  const withoutPackage = [
     'useradd --system --home-dir /var/lib/pollux --shell /usr/sbin/nologin pollux',
-    'chown -R pollux: /etc/pollux',
     'cp /etc/pollux/pollux.service /etc/systemd/system/',
+  ];
+  const onHost = [
+    ...withoutPackage.map((line) => `${line}   # not with the Debian package`),
+    'chown -R pollux: /etc/pollux',
     'systemctl enable --now pollux',
   ];
   const here = [
