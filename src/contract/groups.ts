@@ -104,6 +104,8 @@ export const inspectionSchema = z.object({
 export const survivalRowSchema = z.object({
   failure: z.string(),
   outcome: z.enum(['zeroLoss', 'writesGoOn', 'shortage', 'stop', 'loss']),
+  /** Whether no write is acknowledged after this failure. Nodes of 0.5.0 and older leave it out. */
+  writesStop: z.boolean().optional(),
   detail: z.string(),
 });
 

@@ -94,6 +94,12 @@ export function adoptionSummary(
       .filter(({ outcome }) => !LOSSLESS_OUTCOMES.includes(outcome))
       .map(({ failure }) => ({ subject: group, text: `can lose writes with the loss of: ${failure}` })),
   );
+  const outages = inspected.flatMap(({ group, plan }) => {
+    const failures = plan.survives.filter(({ writesStop }) => writesStop).map(({ failure }) => failure);
+    return failures.length === 0
+      ? []
+      : [{ subject: group, text: `writes stop with the loss of: ${failures.join(', ')}` }];
+  });
   const withoutMajority = inspected.map(({ group, plan }) => ({
     subject: group,
     text: withoutMajorityLines({ kind: 'redis', timeFenceSeconds }, plan).join(' '),
@@ -112,7 +118,7 @@ export function adoptionSummary(
     section(
       paint,
       'WARNINGS',
-      merged(paint.warning('!'), [...findings.flatMap(({ warnings }) => warnings), ...risks]),
+      merged(paint.warning('!'), [...findings.flatMap(({ warnings }) => warnings), ...risks, ...outages]),
     ),
     section(
       paint,

@@ -169,24 +169,33 @@ export function findingLines(mark: string, findings: GroupPlanAnswer['problems']
   return lineList([...new Set(lines)]);
 }
 
-export function survivalTable(paint: Paint, plan: GroupPlanAnswer): string {
+/** Says first whether writes stop, because "zero loss" alone reads as harmless. Older nodes do not send `writesStop`. */
+function outcomeText(paint: Paint, { outcome, writesStop }: GroupPlanAnswer['survives'][number]): string {
+  if (writesStop === true && outcome === 'zeroLoss') return paint.bad('WRITES STOP, zero loss');
+  if (writesStop === true && outcome === 'shortage') return paint.bad('WRITES STOP');
+  if (writesStop === false && outcome === 'shortage') return paint.warning('writes go on, degraded');
+  if (writesStop === false && outcome === 'stop') return paint.warning('writes go on, no failover');
   const words = openTable(
     {
       zeroLoss: paint.good('zero loss'),
       writesGoOn: paint.good('writes go on'),
       shortage: paint.warning('shortage'),
-      stop: paint.warning('stops, operator decides'),
+      stop: paint.bad('WRITES STOP, operator decides'),
       loss: paint.bad('LOSS'),
     },
-    (outcome) => paint.warning(outcome),
+    (unknown) => paint.warning(unknown),
   );
+  return words[outcome];
+}
+
+export function survivalTable(paint: Paint, plan: GroupPlanAnswer): string {
   if (plan.survives.length === 0) return '';
   if (plan.servers.some(({ error }) => error !== null))
     return 'not known, because a server could not be inspected';
   return table(
     paint,
     ['LOST', 'OUTCOME', 'WHY'],
-    plan.survives.map(({ failure, outcome, detail }) => [failure, words[outcome], detail]),
+    plan.survives.map((row) => [row.failure, outcomeText(paint, row), row.detail]),
   );
 }
 

@@ -107,6 +107,8 @@ export type SurvivalRow = {
    * writes may be lost.
    */
   readonly outcome: 'zeroLoss' | 'writesGoOn' | 'shortage' | 'stop' | 'loss';
+  /** Whether no write is acknowledged after the failure, until servers return or an operator acts. */
+  readonly writesStop: boolean;
   /** One sentence that explains the outcome, and says whether writes are still acknowledged afterwards. */
   readonly detail: string;
 };
@@ -125,7 +127,13 @@ type Case = { readonly layout: Layout; readonly policy: WritePolicy; readonly on
  * The predicted outcome of one failure. `isUnimpaired` is true if the write policy is still met afterwards, and no
  * surviving slave is barred from promotion.
  */
-type Judged = Omit<SurvivalRow, 'failure'> & { readonly isUnimpaired?: boolean };
+type Judged = Pick<SurvivalRow, 'outcome' | 'detail'> & {
+  readonly isUnimpaired?: boolean;
+  /** The group has a master afterwards, but `block` lets it acknowledge nothing. */
+  readonly isBlocked?: boolean;
+  /** The master survives with enough slaves for its present rule, so its writes need no help from the nodes. */
+  readonly goesOnUnaided?: boolean;
+};
 
 /** The outcomes, ordered from the mildest to the worst. */
 const SEVERITY: readonly SurvivalRow['outcome'][] = ['writesGoOn', 'zeroLoss', 'shortage', 'stop', 'loss'];
@@ -138,9 +146,11 @@ function ruleUnder(given: Case, masterSite: SiteName, members: readonly PlacedRe
   return ruleFor({ policy, onShortage, masterSite, declaredSlaves: layout.replicas.length - 1, members });
 }
 
+const blocks = ({ onShortage }: Case, rule: WriteRule): boolean => rule.short && onShortage === 'block';
+
 function afterwards(given: Case, rule: WriteRule, members: number): string {
   if (!rule.short) return 'the policy is still met';
-  if (given.onShortage === 'block')
+  if (blocks(given, rule))
     return 'the policy cannot be met then: nothing is acknowledged until members return';
   const held = members === 0 ? 'the master alone' : `the master and ${members} more`;
   return `the policy cannot be met then: acknowledged by ${held} until members return`;
@@ -173,7 +183,8 @@ function judgePromotion(
   const best = rules.find((one) => !one.rule.short) ?? rules[0];
   const next = best === undefined ? '' : `; ${afterwards(given, best.rule, best.members.length)}`;
   const detail = `${needed}, ${names(left)} can be: one of them is promoted${next}`;
-  return { outcome: 'zeroLoss', detail, isUnimpaired: best?.rule.short === false };
+  const isBlocked = best !== undefined && blocks(given, best.rule);
+  return { outcome: 'zeroLoss', detail, isUnimpaired: best?.rule.short === false, isBlocked };
 }
 
 /**
@@ -192,7 +203,7 @@ function judgeWithBars(
   const eligible = left.filter((one) => !barred.includes(one));
   const bar = `${names(barred)} may not be promoted`;
   if (judgePromotion(given, set, slaves, eligible).outcome !== 'stop')
-    return { outcome: judged.outcome, detail: `${judged.detail}; ${bar}` };
+    return { ...judged, detail: `${judged.detail}; ${bar}`, isUnimpaired: false };
   const unless = eligible.length === 0 ? '' : `, unless ${names(eligible)} got as far`;
   return { outcome: 'stop', detail: `${bar}: an operator decides${unless}` };
 }
@@ -221,17 +232,24 @@ function judgeFailure(given: Case, lost: ReadonlySet<ReplicaId>): Judged {
     return {
       outcome: 'shortage',
       detail: 'the declared layout cannot meet the policy: nothing is ever acknowledged',
+      isBlocked: true,
     };
   }
   if (lost.has(layout.master)) return judgeWithBars(given, set, slaves, left);
   const kept = ruleUnder(given, masterSite, left);
   const detail = `the master and ${names(left)} are left; ${afterwards(given, kept, left.length)}`;
-  return { outcome: kept.short ? 'shortage' : 'writesGoOn', detail, isUnimpaired: !kept.short };
+  return {
+    outcome: kept.short ? 'shortage' : 'writesGoOn',
+    detail,
+    isUnimpaired: !kept.short,
+    isBlocked: blocks(given, kept),
+    goesOnUnaided: acknowledgingCount(set) <= left.length,
+  };
 }
 
 function worst(cases: readonly Judged[]): Judged | undefined {
-  const severity = ({ outcome, isUnimpaired }: Judged): number =>
-    2 * SEVERITY.indexOf(outcome) + Number(!isUnimpaired);
+  const severity = ({ outcome, isUnimpaired, isBlocked }: Judged): number =>
+    3 * SEVERITY.indexOf(outcome) + Number(!isUnimpaired) + Number(isBlocked === true);
   return [...cases].sort((one, other) => severity(other) - severity(one))[0];
 }
 
@@ -244,7 +262,7 @@ function withTier({ nodeSites }: Layout, judged: Judged, lostSite: SiteName | nu
   const left = nodeSites.filter((site) => site !== lostSite);
   if (left.length * 2 <= nodeSites.length) {
     const detail = `${left.length} of ${nodeSites.length} nodes of pollux are left, which is no majority: nobody is promoted, and the sync set cannot change`;
-    return { outcome: 'stop', detail };
+    return { outcome: 'stop', detail, goesOnUnaided: judged.goesOnUnaided === true };
   }
   if (judged.outcome !== 'zeroLoss' || new Set(left).size > 1) return judged;
   return {
@@ -261,7 +279,12 @@ function withTier({ nodeSites }: Layout, judged: Judged, lostSite: SiteName | nu
 export function survives(layout: Layout, policy: WritePolicy, onShortage: OnShortage): SurvivalRow[] {
   const given: Case = { layout, policy, onShortage };
   const slaves = layout.replicas.filter((one) => one.replica !== layout.master);
-  const row = (failure: string, { outcome, detail }: Judged): SurvivalRow => ({ failure, outcome, detail });
+  const row = (failure: string, { outcome, detail, isBlocked, goesOnUnaided }: Judged): SurvivalRow => ({
+    failure,
+    outcome,
+    writesStop: outcome === 'stop' ? goesOnUnaided !== true : isBlocked === true,
+    detail,
+  });
   const rows = [row('master', withTier(layout, judgeFailure(given, new Set([layout.master]))))];
   const pairs = slaves.map((slave) => judgeFailure(given, new Set([layout.master, slave.replica])));
   const pair = worst(pairs);

@@ -115,7 +115,7 @@ test('a line that looks right, but that the broker misreads, is explained', asyn
     ],
     [ADVISED.replace(line, `${line} # safe`), /a comment needs a line of its own/],
     [ADVISED.replace(line, 'allAckInSyncStateSet="true"'), /cannot parse '"true"'/],
-    [ADVISED.replace(line, line.toLowerCase()), /line 12: .* spelled differently/],
+    [ADVISED.replace(line, line.toLowerCase()), /line 12: .*its key is not spelled exactly/],
     [ADVISED.replace(line, `storePathRootDir=D:\\\n${line}`), /allAckInSyncStateSet is not set/],
     [`\ufeffbrokerName=a${ADVISED}`, /line 1: The broker ignores brokerName, because a byte order mark/],
     [Buffer.from(`\ufeff${ADVISED}`, 'utf16le'), /UTF-16/],

@@ -117,6 +117,20 @@ describe('pollux group add', () => {
     );
   });
 
+  it('says first that writes stop, also where nothing is lost', async () => {
+    const survives: typeof plan.survives = [
+      { failure: 'IDC idc-a', outcome: 'zeroLoss', writesStop: true, detail: 'why' },
+      { failure: 'IDC idc-b', outcome: 'shortage', writesStop: true, detail: 'why' },
+      { failure: 'IDC idc-c', outcome: 'shortage', writesStop: false, detail: 'why' },
+    ];
+    const said = await runAgainst(asPlan({ servers: [], survives }), [...line, '--plan']);
+    assert.deepEqual(said.stdout.match(/^IDC .*/gm), [
+      'IDC idc-a  WRITES STOP, zero loss  why',
+      'IDC idc-b  WRITES STOP             why',
+      'IDC idc-c  writes go on, degraded  why',
+    ]);
+  });
+
   it('threatens no stop of all writes where the time fence is off, or where writes need no slave', async () => {
     const off = await runAgainst(asPlan({}), [...line, '--plan', '--time-fence', 'off']);
     assert.match(off.stdout, /The time fence is off: clients that do not wait go on writing/);

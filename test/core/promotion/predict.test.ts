@@ -135,6 +135,15 @@ describe('survival', () => {
     assert.match(degraded.detail, /acknowledged by the master alone/);
   });
 
+  test('2+1: under block, the loss of either IDC stops the writes, and under degrade none does', () => {
+    const stopping = (onShortage: OnShortage): string[] =>
+      rows(twoAndOne, 'cross-idc', onShortage)
+        .filter(({ writesStop }) => writesStop)
+        .map(({ failure }) => failure);
+    assert.deepEqual(stopping('block'), ['master and one slave', 'IDC idc-a', 'IDC idc-b']);
+    assert.deepEqual(stopping('degrade'), []);
+  });
+
   test('1+1: one acknowledgement crosses, losing the other IDC is a shortage, losing both servers is the end', () => {
     assert.deepEqual(outcomes(oneAndOne, 'any-one'), ['zeroLoss', 'stop', 'zeroLoss', 'shortage']);
     assert.deepEqual(outcomes(oneAndOne, 'cross-idc'), ['zeroLoss', 'stop', 'zeroLoss', 'shortage']);
@@ -161,6 +170,13 @@ describe('the table of survival counts the nodes of the tier', () => {
     assert.deepEqual(outcomesWith('a', 'a', 'b'), ['zeroLoss', 'stop']);
     assert.deepEqual(outcomesWith('a', 'b', 'b'), ['zeroLoss', 'stop']);
     assert.deepEqual(outcomesWith('w'), ['stop', 'stop']);
+  });
+
+  test('lets a master go on without a majority of the nodes only if it still has the slaves that its rule needs', () => {
+    const layout = { replicas, master: replicaId('a'), nodeSites: ['a', 'b', 'b'].map(siteName) };
+    const stopsWithoutB = (policy: WritePolicy) => survives(layout, policy, 'degrade').at(-1)?.writesStop;
+    assert.equal(stopsWithoutB('async'), false);
+    assert.equal(stopsWithoutB('cross-idc'), true);
   });
 });
 

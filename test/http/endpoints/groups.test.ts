@@ -167,7 +167,7 @@ describe('groups', () => {
           },
         ],
         problems: [{ replica: null, code: 'x', message: 'y' }],
-        survives: [{ failure: 'master', outcome: 'zeroLoss', detail: '' }],
+        survives: [{ failure: 'master', outcome: 'zeroLoss', writesStop: false, detail: '' }],
         waitCount: 1,
       };
       node.answer = () => accepted({ kind: 'plan', plan });
