@@ -80,7 +80,10 @@ test('an apply does not undo the degrade that keeps writes flowing, until the op
   const [, ...remote] = servers;
   await Promise.all(remote.map((server) => server.kill()));
   await operate(ground, 'group set carts --on-shortage degrade');
-  await eventually('the group is degraded', async () => (await ground.group('carts')).waitCount === 0);
+  await eventually('the master acknowledges alone', async () => {
+    const group = await ground.group('carts');
+    return group.waitCount === 0 || assert.fail(JSON.stringify(group));
+  });
   const refusal = await apply({}).then(assert.fail, String);
   assert.equal((await ground.group('carts')).onShortage, 'degrade');
   const [, confirmation = ''] = /would stop the group's writes.*first run: pollux (.*)/.exec(refusal) ?? [];

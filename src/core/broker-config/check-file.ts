@@ -54,7 +54,7 @@ function originOf(
     if (alike === undefined) return { line: null, text: `${name} is not set${byDefault}.` };
     return {
       line: alike.line,
-      text: `${name} is not set${byDefault}: the key of this line is spelled differently.`,
+      text: `The broker ignores this line, because its key is not spelled exactly ${name}. ${name} is not set${byDefault}.`,
     };
   }
   const earlier = own.at(-2);

@@ -12,7 +12,7 @@ export function* collisionAlerts(state: MetadataState): Steps<AlertFinding[]> {
   const bySubject = new Map<string, AlertFinding>();
   for (const { namespace, occupant, name: topic, text } of collisions) {
     const holder = [...namespace.holders].find((key) => key.startsWith(`${occupant.cluster}/`));
-    const group = must(holder, 'an occupant is in a cluster of its namespace');
+    const group = must(holder, "the declaration's cluster has brokers on which the colliding name exists");
     const key = `${group} ${topic}`;
     if (!bySubject.has(key))
       bySubject.set(key, { name: 'namesCollide', subject: { kind: 'topic', group, topic }, message: text });

@@ -362,7 +362,10 @@ const reconciledSchema = z.object({
   refusals: z.array(z.object({ name: z.string(), message: z.string() })).optional(),
   /** The topics that the SDK reaches through proxies. Nodes of 0.3.0 leave this out. */
   sdk: sdkReconciledSchema.optional(),
-  /** The topics that are closed as declared, and when each was last found open again. Nodes of 0.4.0 leave this out. */
+  /**
+   * The topics that the tier has made read-only, as the brokers confirm. `reopenedWallMs` is when the tier last
+   * found that somebody else had made the topic writable. Nodes of 0.4.0 leave this field out.
+   */
   closedTopics: z.array(z.object({ topic: z.string(), reopenedWallMs: z.number().optional() })).optional(),
 });
 export type Reconciled = Replicated<typeof reconciledSchema>;

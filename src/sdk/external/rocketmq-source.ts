@@ -77,7 +77,8 @@ class RocketmqSource implements Source {
    * all sets do.
    */
   async fetch(count: number): Promise<Fetched[]> {
-    // Fetching must not outrun the acknowledgements, or they would come after the invisible time.
+    // The broker hides a fetched message only for its invisible time, and then delivers it again. So wait while many
+    // acknowledgements are pending, or further ones would queue behind them and reach the broker too late.
     if (this.#requests.size > this.mostHeld) await Promise.all(this.#requests);
     const { messageQueues } = await this.#started.client['getRouteData'](this.#place.topic);
     const sets = messageQueues.filter(

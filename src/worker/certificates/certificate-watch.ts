@@ -40,7 +40,8 @@ function problemsOf({ server, read }: Watched) {
     const what = depth === 0 ? 'a certificate that' : 'a certificate whose authority';
     return { server, endsMs: validity.endsMs, text: `${what} ${text}` };
   });
-  // Where the nodes do not verify a server's certificate, its clients may not either.
+  // An expired certificate locks out only clients that verify it. If the nodes are configured not to verify this
+  // server's certificate, the applications may be configured alike, so the expiry does not count as an outage.
   const isVerified = server.tls.rejectUnauthorized !== false;
   return found.map((one) => ({ ...one, isOutage: isVerified && one.endsMs <= read.wallMs }));
 }

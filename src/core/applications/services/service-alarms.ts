@@ -35,7 +35,7 @@ type Streaks = Readonly<Record<ServiceAlertName, ReadonlyMap<string, Streak>>>;
 
 const NO_STREAKS: Streaks = { breakerOpen: new Map(), callsBlocked: new Map(), hostsUnreadable: new Map() };
 
-/** One look at one service. */
+/** What one evaluation of a service's alerts needs: its latest readings, its bounds, and the earlier streaks. */
 type Look = WatchedService & {
   readonly bounds: ServiceBoundsInForce;
   readonly before: Streaks;

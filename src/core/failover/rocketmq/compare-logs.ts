@@ -45,8 +45,11 @@ function compareRetained(fork: Fork, afterEpoch: number, slave: LogOutline, mast
 }
 
 /**
- * Both outlines must be from after the brokers took their roles. Returns null if the verdict needs the master's outline,
- * and there is none yet. A tail counts as kept unless its truncation is proven.
+ * Says how many bytes the slave holds beyond the fork, and whether it would keep them if it followed the master. Where
+ * the epoch files may hide the fork, the slave is assumed to keep them until the brokers' epochs show that it truncates them.
+ *
+ * Both brokers must have been read after they took their new roles, because a change of role changes the epoch file.
+ * Returns null if the answer depends on the master's log, and the master has not been read yet.
  */
 export function compareLogs(fork: Fork, slave: LogOutline, master: LogOutline | null): TailVerdict | null {
   if (fork.retainedAfterEpoch !== undefined)

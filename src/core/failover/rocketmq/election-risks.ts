@@ -127,7 +127,8 @@ function lossOf(
   former: Broker,
 ): ElectionLoss | null {
   const state = sets.context.state();
-  // After `masterBack` the elected broker may have restarted too, and lost unflushed messages.
+  // A member of the sync state set has every acknowledged message. That is not certain in an election that follows the
+  // master's restart (`masterBack`): the same power cut may have cost the chosen member its unflushed messages.
   const holdsAll = set.syncStateSet.includes(chosen.id) && search.reason !== 'masterBack';
   // A slave without the current plug-in was never compared, so its equal offset proves nothing about its consume queues.
   const elected = set.brokers.get(chosen.id);

@@ -26,8 +26,8 @@ const AGAIN_MS = { first: 1_000, longest: 30_000 } as const;
 /** A removal that is not seen applied within this time is proposed again. */
 const WAIT_LIMIT_MS = 2_000;
 /**
- * The detection time for a broker in a lost IDC. While it is in the routes, it delays each heartbeat and each rebalance of
- * the surviving consumers by a timeout.
+ * After this silence, a broker in a lost IDC is suspected, so that it soon leaves the routes. Consumers contact every
+ * broker of a route in each heartbeat and each rebalance, and wait for a timeout at each broker that is lost.
  */
 const SILENCE_IN_LOST_IDC_MS = 3_000;
 

@@ -245,7 +245,10 @@ function volunteer(
   return null;
 }
 
-/** Starts an election among the members, because the master has restarted and must not begin its epoch again. */
+/**
+ * Starts an election in the sync state set when a restarted master asks for its role, so that the set gets a new epoch.
+ * With its former epoch, the broker would move that epoch's start in its epoch file, and its slaves would truncate messages.
+ */
 function renewEpoch(
   sets: SetContext,
   set: BrokerSet,

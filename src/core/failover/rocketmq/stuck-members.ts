@@ -43,7 +43,8 @@ export function dropStuckMembers(sets: SetContext, set: BrokerSet, run: SetRun, 
   const master = masterBrokerOf(set);
   if (master === null || run.search !== null || run.round !== null || run.death !== null) return;
   const said = masterHeartbeatOf(sets, set, master);
-  // A lower epoch is no obstacle: a master that was elected after an epoch without messages never records its own.
+  // The heartbeat may show an epoch below the set's, and is still the present master's. A stock broker that is elected
+  // after an epoch without messages gets no entry in its epoch file, and so keeps reporting the earlier epoch.
   if (said?.confirmOffset === undefined || said.epoch > set.masterEpoch) return;
   const { confirmOffset, maxOffset, atMs } = said;
   const { syncStateSetEpoch } = set;

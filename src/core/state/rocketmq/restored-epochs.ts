@@ -19,7 +19,10 @@ export type SetEpochs = Pick<BrokerSet, 'masterEpoch' | 'restoredEpoch'> & { rea
 /** Whether this master epoch is too high to have been reached by elections alone. */
 export const followsRestore = (epoch: number): boolean => epoch > MOST_EPOCHS_AHEAD;
 
-/** The highest epoch of a broker that this tier outbids. After a restore, a higher one comes from a successor. */
+/**
+ * The highest master epoch that this tier accepts from a broker, and exceeds in its next election. A restored tier accepts
+ * none above its own, because only a tier that was restored later, and has replaced this one, can have assigned it.
+ */
 export function highestPlausibleEpoch({ masterEpoch, restoredEpoch, unproven }: SetEpochs): number {
   if (restoredEpoch !== undefined) return Math.max(masterEpoch, restoredEpoch);
   const byElections = masterEpoch + MOST_EPOCHS_AHEAD;
