@@ -553,7 +553,7 @@ export const ALERTS = {
       'A master answers SEND_OK before its whole sync state set has a message, so a failover can lose that message',
     remedy:
       'Set `allAckInSyncStateSet=true` in the configuration file of each broker, and restart the brokers.',
-    page: 'guides/from-rocketmq.md',
+    page: 'reference/rocketmq-settings.md#advised-settings',
     recheckMs: SAMPLING_MS,
   },
   brokerCreatesTopics: {
