@@ -154,7 +154,7 @@ function checkTopic(
   if (held !== null && held.record !== record)
     return refused(
       'invalidRequest',
-      `${name} can move to RocketMQ only behind its proxies. Declare them with \`pollux external-cluster set --broker-set\`, and name that cluster.`,
+      `Topic ${name} already exists, and has its queues elsewhere. Give a new topic another name. The existing one can move to RocketMQ only behind its proxies. Declare them with \`pollux external-cluster set --broker-set\`, and name that cluster.`,
       {
         field: 'queues',
       },
