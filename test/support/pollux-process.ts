@@ -33,8 +33,10 @@ export function startPollux(
   environment: Readonly<Record<string, string>> = {},
   /** A command line that runs ours, such as a tracer. */
   under: readonly string[] = [],
+  /** The command's file, which may be that of another release. */
+  entry = polluxEntry,
 ): PolluxProcess {
-  const [command = process.execPath, ...parameters] = [...under, process.execPath, polluxEntry, ...line];
+  const [command = process.execPath, ...parameters] = [...under, process.execPath, entry, ...line];
   const child = spawn(command, parameters, {
     stdio: ['ignore', 'pipe', 'pipe'],
     env: { PATH: process.env['PATH'] ?? '', NO_COLOR: '1', ...environment },

@@ -1,6 +1,7 @@
 /**
- * A tier of the last release, with Redis groups and a RocketMQ set, is upgraded under traffic by `docs/guides/upgrade.md`. Its brokers
- * run that release's plug-in, and then get this build's by `docs/guides/rocketmq-plug-in.md`. At last the set loses its master's IDC.
+ * A tier of the last release, with Redis groups, a RocketMQ set and an archiver, is upgraded under traffic by `docs/guides/upgrade.md`.
+ * Its brokers run that release's plug-in, and then get this build's by `docs/guides/rocketmq-plug-in.md`. At last the set loses its
+ * master's IDC.
  */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
@@ -11,7 +12,7 @@ import { promisify } from 'node:util';
 import type { AnswerOf } from '../../../src/contract/endpoints.ts';
 import { must } from '../../../src/core/primitives/assert.ts';
 import type { Producer } from '../../../src/sdk/producer.ts';
-import { buildFormer, whyNoFormer } from '../../real/former-build.ts';
+import { buildFormer, type FormerBuild, whyNoFormer } from '../../real/former-build.ts';
 import { eventually } from '../../support/eventually.ts';
 import { type Ground, IDCS, isWhole, prepareGround, TWO_GROUPS } from '../../support/ground.ts';
 import { leftOutIf } from '../../support/left-out.ts';
@@ -33,6 +34,7 @@ import type { Findings } from './row.ts';
 import { testRows } from './row-tests.ts';
 import { doctorOutput } from './rows/limits.ts';
 import { longestGapMs } from './traffic.ts';
+import { startUpgradeTeam, type UpgradeTeam } from './upgrade-team.ts';
 
 longFile('rocketmq');
 
@@ -44,11 +46,11 @@ const ENOUGH_WRITES = 10;
 const RESTORED_WITHIN_MS = 360_000;
 
 const upgradedNodes = new Set<string>();
-let formerProducerFile = '';
+let formerBuild: FormerBuild | null = null;
 
 const formerGround: GroundPlanner = async (directory, sites) => {
   const former = buildFormer(RELEASE);
-  formerProducerFile = former.producerFile;
+  formerBuild = former;
   const formerJar = await buildFormerJar(RELEASE);
   return {
     ...(await advisedGround({ ...SET_OF_THREE, formerJar })(directory, sites)),
@@ -58,7 +60,7 @@ const formerGround: GroundPlanner = async (directory, sites) => {
 
 const pager = withManualPager(['docs/guides/upgrade.md', 'docs/guides/rocketmq-plug-in.md'], formerGround);
 
-type Traffic = { readonly clients: SetClients; readonly load: WriteLoad };
+type Traffic = { readonly clients: SetClients; readonly load: WriteLoad; readonly team: UpgradeTeam };
 
 /** Runs one step, waits until every producer writes again, and notes how long RocketMQ's producers waited. */
 async function underTraffic(
@@ -175,6 +177,7 @@ async function upgradeAll(ground: RocketmqGround, traffic: Traffic, findings: Fi
     },
     RESTORED_WITHIN_MS,
   );
+  await step('archiver', traffic.team.upgradeArchiver);
   await pager.judge(ground);
   await step('lost IDC', () => loseIdcOfMaster(ground, traffic.clients));
 }
@@ -196,18 +199,23 @@ async function run(ground: RocketmqGround, findings: Findings): Promise<void> {
     startsTier: async () => ({ ...tier, close: async () => undefined }),
     machineFor: (site, id) => ground.sites.host(site, id),
   });
+  const former = must(formerBuild, 'the ground has built the former release');
+  let team: UpgradeTeam | null = null;
   try {
+    team = await startUpgradeTeam(redis, former);
     const clients = must((await startClients(ground, 'upgrade'))[0], 'the ground has a set');
     // Applications are upgraded later than the nodes.
-    const former: { Producer: typeof Producer } = await import(pathToFileURL(formerProducerFile).href);
-    const load = startWriteLoad(tier.urls, former.Producer);
-    await upgradeAll(ground, { clients, load }, findings).finally(load.stop);
+    const sdk: { Producer: typeof Producer } = await import(pathToFileURL(former.producerFile).href);
+    const load = startWriteLoad(tier.urls, sdk.Producer);
+    await upgradeAll(ground, { clients, load, team }, findings).finally(load.stop);
     await expectRedisKeptAll(redis, load, findings);
+    findings.figure('handled and archived', await team.finish());
     const { acknowledged, lost, unread } = await clients.finish();
     findings.figure('SEND_OK', acknowledged);
     findings.expect(lost === 0, `the set has lost ${lost} messages with SEND_OK`);
     findings.expect(unread === 0, `the consumer groups have missed ${unread} messages with SEND_OK`);
   } finally {
+    await team?.close();
     await redis.close();
   }
 }

@@ -28,9 +28,10 @@ export class ArchiveUser {
     this.setUp = setUp;
   }
 
-  start(environment: Readonly<Record<string, string>> = {}): PolluxProcess {
+  /** `entry` is the command of another release. */
+  start(environment: Readonly<Record<string, string>> = {}, entry?: string): PolluxProcess {
     const line = this.#withSdk(`archive run --consumer-group ${this.setUp.consumerGroup}`);
-    const archiver = startPollux(line, { ...this.setUp.environment, ...environment });
+    const archiver = startPollux(line, { ...this.setUp.environment, ...environment }, [], entry);
     this.#archivers.push(archiver);
     return archiver;
   }
