@@ -139,8 +139,8 @@ export type ChangeStep =
  */
 const RULES_LEFT_FOR_PROMOTIONS = 4;
 /**
- * Replacing a server may use this many of the slots reserved for promotions, because a sync set that waits for a dead
- * member can be dropped only once that member is removed.
+ * Replacing a server or removing dead members may use this many of the slots reserved for promotions, because a sync
+ * set that waits for a dead member can be dropped only once that member is removed.
  */
 const RULES_FOR_REPLACEMENT = 2;
 
@@ -278,6 +278,25 @@ function hasRoomForChange(group: BrokerGroup): boolean {
 }
 
 /**
+ * Whether these members may leave although ordinary changes have used up their slots. They may if writes wait for them,
+ * and the remaining members are all linked and can acknowledge. Those members then catch up, which drops every older
+ * sync set. Without this exception, writes would wait for dead members even under `onShortage: degrade`.
+ */
+function hasRoomForRemoval(
+  input: ChangeInput,
+  master: Replica,
+  last: SyncSet,
+  leaving: readonly SyncSetMember[],
+): boolean {
+  const most = LIMITS.rulesInForce - RULES_LEFT_FOR_PROMOTIONS + RULES_FOR_REPLACEMENT;
+  if (leaving.length === 0 || rulesThatStay(input.group).length > most) return false;
+  const rest = last.members.filter((member) => !leaving.includes(member));
+  const { rule } = ruleOfMembers(input.group, master.site, rest);
+  const unblocksWrites = rule.k <= rest.length && rest.length < acknowledgingCount(last);
+  return unblocksWrites && rest.every((member) => isLinked(input, member));
+}
+
+/**
  * Builds the view from which sync set changes are planned. Null if nothing may be changed: the group is not active, or
  * its master does not answer as a master with the recorded run id.
  */
@@ -297,9 +316,11 @@ export function viewOf(input: ChangeInput): ServerChangeView | null {
   if (master === undefined || report === null || !reachable) return null;
   if (report.incarnation !== epochRecord.incarnation || report.role !== 'master') return null;
   const roomForChange = hasRoomForChange(group);
+  const split = splitAway(input, master, last);
   // A member that cannot be removed now must not be cut off either: older rules may wait for it to catch up.
-  const away = roomForChange
-    ? splitAway(input, master, last)
-    : { leaving: [], kept: awayMembers(input, master, last) };
+  const away =
+    roomForChange || hasRoomForRemoval(input, master, last, split.leaving)
+      ? split
+      : { leaving: [], kept: awayMembers(input, master, last) };
   return { input, group, epochRecord, last, master, masterReport: report, ...away, roomForChange };
 }

@@ -412,7 +412,7 @@ function commitOf(
 }
 
 function removeStep(view: ServerChangeView): ChangeStep | null {
-  if (view.leaving.length === 0 || !view.roomForChange) return null;
+  if (view.leaving.length === 0) return null;
   const ids = view.leaving.map((member) => member.replica).join(', ');
   const areLagging = view.leaving.every(({ replica }) => stateOf(view.input, replica).isLagging === true);
   const fault = areLagging ? 'kept the master waiting' : 'away from the master';

@@ -278,9 +278,27 @@ describe('sync set change', () => {
     assert.ok(step.kind === 'grant' && !step.inbound.includes(B2), 'with room it goes');
   });
 
+  test('dead members for which writes wait may use reserved room to leave, but never the last slot', () => {
+    const members = [{ ...memberOf(B1), caughtUp: false }];
+    const stepWith = (count: number, onShortage: 'block' | 'degrade'): ChangeStep => {
+      const syncSets = Array.from({ length: count }, (_, at) => syncSet([], 1, { version: at + 1, members }));
+      const allAway = [A2, B1, B2].map((id) => [id, away(id)] as const);
+      return plan({ syncSets, onShortage }, allAway, granted(count, []));
+    };
+    for (const count of [5, 6])
+      assert.deepEqual(commit(stepWith(count, 'degrade')), {
+        change: 'remove',
+        members: [],
+        k: 0,
+        degraded: true,
+      });
+    assert.notEqual(stepWith(7, 'degrade').kind, 'commit');
+    assert.notEqual(stepWith(5, 'block').kind, 'commit');
+  });
+
   test('without room, a member that follows the master without effect is told again; or nothing would ever settle', () => {
     const members = [memberOf(A2), memberOf(B1), { ...memberOf(B2), caughtUp: false }];
-    const syncSets = [1, 2, 3, 4, 5].map((version) => syncSet([], 3, { version, members }));
+    const syncSets = [1, 2, 3, 4, 5, 6, 7].map((version) => syncSet([], 3, { version, members }));
     const held = plan({ policy: 'all', syncSets }, [[B2, away(B2)]]);
     assert.ok(held.kind === 'hold' && held.reattach === null, held.kind);
     assert.match(held.detail, /^b2 cannot leave the sync set until/);
