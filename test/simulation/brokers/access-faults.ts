@@ -18,6 +18,8 @@ export function rushToSlaves({ world }: BrokerTier, group: TierGroup, forMs: num
     demand((slaves ?? 0) > 0, 'full slaves are promoted and attached', () =>
       slaves === undefined ? 'there is no master' : 'the new master has no slave',
     );
+    // The rush ends here. A master that went on rejecting connections would rightly keep a critical alert.
+    for (const { process } of group.servers) process?.settings.reset('maxclients');
   });
   return true;
 }
