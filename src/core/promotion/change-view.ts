@@ -134,15 +134,15 @@ export type ChangeStep =
     };
 
 /**
- * Older sync sets stay in force until members have caught up, and their number is limited. Ordinary changes leave this
- * many slots unused, so that the limit never stops a promotion.
+ * Older sync sets stay in force until members have caught up, and their number is limited. Each takes one slot. An
+ * ordinary change needs this many free slots, so that promotions find room after it.
  */
 const RULES_LEFT_FOR_PROMOTIONS = 4;
 /**
- * Replacing a server or removing dead members may use this many of the slots reserved for promotions, because a sync
- * set that waits for a dead member can be dropped only once that member is removed.
+ * Replacing a server, or removing members for which writes wait, may use this many of the slots reserved for promotions.
+ * A sync set that waits for an absent member can be dropped only once that member is removed.
  */
-const RULES_FOR_REPLACEMENT = 2;
+const RULES_FOR_REPAIRS = 2;
 
 export type ServerChangeView = {
   readonly input: ChangeInput;
@@ -158,6 +158,7 @@ export type ServerChangeView = {
    * are in force.
    */
   readonly kept: readonly SyncSetMember[];
+  /** Whether an ordinary change has room. Members may be `leaving` without it, if their removal unblocks writes. */
   readonly roomForChange: boolean;
 };
 
@@ -274,13 +275,13 @@ function hasRoomForChange(group: BrokerGroup): boolean {
   const most = isBlocked ? LIMITS.rulesInForce - 1 : LIMITS.rulesInForce - RULES_LEFT_FOR_PROMOTIONS;
   const isReplacing =
     !isBlocked && group.replicas.some(({ joining, leaving }) => (joining ?? leaving) !== undefined);
-  return stay.length <= most + (isReplacing ? RULES_FOR_REPLACEMENT : 0);
+  return stay.length <= most + (isReplacing ? RULES_FOR_REPAIRS : 0);
 }
 
 /**
- * Whether these members may leave although ordinary changes have used up their slots. They may if writes wait for them,
- * and the remaining members are all linked and can acknowledge. Those members then catch up, which drops every older
- * sync set. Without this exception, writes would wait for dead members even under `onShortage: degrade`.
+ * Whether these members may leave although ordinary changes have used up their slots. They may if writes are blocked
+ * now, and the linked members can acknowledge them afterwards. Those members then catch up, which drops every older sync
+ * set. Without this exception, writes would wait for absent members even under `onShortage: degrade`.
  */
 function hasRoomForRemoval(
   input: ChangeInput,
@@ -288,12 +289,13 @@ function hasRoomForRemoval(
   last: SyncSet,
   leaving: readonly SyncSetMember[],
 ): boolean {
-  const most = LIMITS.rulesInForce - RULES_LEFT_FOR_PROMOTIONS + RULES_FOR_REPLACEMENT;
-  if (leaving.length === 0 || rulesThatStay(input.group).length > most) return false;
   const rest = last.members.filter((member) => !leaving.includes(member));
-  const { rule } = ruleOfMembers(input.group, master.site, rest);
-  const unblocksWrites = rule.k <= rest.length && rest.length < acknowledgingCount(last);
-  return unblocksWrites && rest.every((member) => isLinked(input, member));
+  // A set without members may take the last slot: it waits for nobody to catch up, so it drops the older sets at once.
+  const slotsNeeded = rest.length === 0 ? 1 : RULES_LEFT_FOR_PROMOTIONS - RULES_FOR_REPAIRS;
+  if (leaving.length === 0 || rulesThatStay(input.group).length > LIMITS.rulesInForce - slotsNeeded)
+    return false;
+  const linked = rest.filter((member) => isLinked(input, member)).length;
+  return linked < acknowledgingCount(last) && linked >= ruleOfMembers(input.group, master.site, rest).rule.k;
 }
 
 /**

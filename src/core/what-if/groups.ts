@@ -426,7 +426,7 @@ function membersAfter(scene: Scene, linked: readonly ServerView[]): ServerView[]
     nowMs: 0,
     removeAfterMs: removeAfterMs(group),
   });
-  if (change === null || !change.roomForChange) return null;
+  if (change === null || (!change.roomForChange && change.leaving.length === 0)) return null;
   const staying = change.last.members.filter((member) => !change.leaving.includes(member));
   return staying.flatMap(({ replica }) => serverOf(view, replica) ?? []);
 }

@@ -278,22 +278,48 @@ describe('sync set change', () => {
     assert.ok(step.kind === 'grant' && !step.inbound.includes(B2), 'with room it goes');
   });
 
-  test('dead members for which writes wait may use reserved room to leave, but never the last slot', () => {
-    const members = [{ ...memberOf(B1), caughtUp: false }];
+  const unsettledSets = (count: number, ids: readonly (typeof A2)[], k: number) =>
+    Array.from({ length: count }, (_, at) =>
+      syncSet([], k, { version: at + 1, members: ids.map((id) => memberOf(id, false)) }),
+    );
+
+  test('under degrade, the last member leaves as long as any slot is free', () => {
     const stepWith = (count: number, onShortage: 'block' | 'degrade'): ChangeStep => {
-      const syncSets = Array.from({ length: count }, (_, at) => syncSet([], 1, { version: at + 1, members }));
       const allAway = [A2, B1, B2].map((id) => [id, away(id)] as const);
-      return plan({ syncSets, onShortage }, allAway, granted(count, []));
+      return plan({ syncSets: unsettledSets(count, [B1], 1), onShortage }, allAway, granted(count, []));
     };
-    for (const count of [5, 6])
+    for (const count of [5, 6, 7])
       assert.deepEqual(commit(stepWith(count, 'degrade')), {
         change: 'remove',
         members: [],
         k: 0,
         degraded: true,
       });
-    assert.notEqual(stepWith(7, 'degrade').kind, 'commit');
+    assert.notEqual(stepWith(8, 'degrade').kind, 'commit');
     assert.notEqual(stepWith(5, 'block').kind, 'commit');
+  });
+
+  test('a member for which writes wait may use reserved slots to leave, if linked members then acknowledge', () => {
+    const behind = (id: typeof A2) => linked(id, { offset: 1n });
+    const slow = (id: typeof A2) => ({ ...behind(id), isLagging: true });
+    const stepWith = (count: number, ofB1: ReturnType<typeof linked>): ChangeStep =>
+      plan(
+        { policy: 'cross-idc', onShortage: 'degrade', syncSets: unsettledSets(count, [A2, B1, B2], 2) },
+        [
+          [A2, away(A2)],
+          [B1, ofB1],
+          [B2, slow(B2)],
+        ],
+        granted(count, [B1, B2]),
+      );
+    assert.deepEqual(commit(stepWith(6, behind(B1))), {
+      change: 'remove',
+      members: [B1, B2],
+      k: 1,
+      degraded: false,
+    });
+    assert.notEqual(stepWith(7, behind(B1)).kind, 'commit', 'the last slot is kept for a promotion');
+    assert.notEqual(stepWith(6, away(B1, 100)).kind, 'commit', 'writes would stay blocked');
   });
 
   test('without room, a member that follows the master without effect is told again; or nothing would ever settle', () => {
@@ -301,7 +327,7 @@ describe('sync set change', () => {
     const syncSets = [1, 2, 3, 4, 5, 6, 7].map((version) => syncSet([], 3, { version, members }));
     const held = plan({ policy: 'all', syncSets }, [[B2, away(B2)]]);
     assert.ok(held.kind === 'hold' && held.reattach === null, held.kind);
-    assert.match(held.detail, /^b2 cannot leave the sync set until/);
+    assert.match(held.detail, /^b2 cannot leave the sync set, because too many/);
     const unlinked = detached(B2, { follows: following(M, { linkUp: false }) });
     const again = plan({ policy: 'all', syncSets }, [[B2, unlinked]]);
     assert.ok(again.kind === 'hold' && again.reattach?.replica === B2, again.kind);

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { WRITE_POLICIES } from '../../../src/contract/choices.ts';
 import { nodeName } from '../../../src/core/primitives/identifiers.ts';
 import { survives } from '../../../src/core/promotion/predict.ts';
-import { A2, B1, B2, fencing, M, SITE_B, subsets } from '../promotion/group-fixture.ts';
+import { A2, B1, B2, fencing, M, SITE_B, subsets, syncSet } from '../promotion/group-fixture.ts';
 import { brief, NODES, present, rowOf, stopOf, view, WALL_MS } from './fixture.ts';
 
 const DEGRADE = { onShortage: 'degrade' } as const;
@@ -145,4 +145,13 @@ test('a full disk matters only to a server that writes to it', () => {
 test('an async group that waits for a majority may lose writes all the same', () => {
   const row = rowOf(view([B1], { policy: 'async' }), 'idc-a', present({}, ['pollux-w']));
   assert.deepEqual([row.cause, row.loss.kind], ['noMajority', 'possible']);
+});
+
+test('under degrade, a lost slave leaves although many sync sets are in force, unless all slots are taken', () => {
+  const withSets = (count: number) => {
+    const syncSets = Array.from({ length: count }, (_, at) => syncSet([B1], 1, { version: at + 1 }));
+    return rowOf(view([B1], { ...DEGRADE, syncSets }), 'b1');
+  };
+  assert.equal(brief(withSets(5)), 'goesOn slaveLost m');
+  assert.match(brief(withSets(8)), /^blocked unsettled/);
 });
