@@ -476,7 +476,7 @@ export function planChange(input: ChangeInput): ChangeStep {
     const ids = view.kept.map((member) => member.replica).join(', ');
     const detail = view.roomForChange
       ? `the policy ${view.group.policy} cannot be met without ${ids}`
-      : `${ids} cannot leave the sync set, because too many of its earlier changes still wait for slaves to catch up`;
+      : `${ids} cannot leave the sync set while too many earlier changes wait for slaves to catch up`;
     return {
       kind: 'hold',
       code: 'shortage',

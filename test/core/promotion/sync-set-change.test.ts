@@ -327,7 +327,7 @@ describe('sync set change', () => {
     const syncSets = [1, 2, 3, 4, 5, 6, 7].map((version) => syncSet([], 3, { version, members }));
     const held = plan({ policy: 'all', syncSets }, [[B2, away(B2)]]);
     assert.ok(held.kind === 'hold' && held.reattach === null, held.kind);
-    assert.match(held.detail, /^b2 cannot leave the sync set, because too many/);
+    assert.match(held.detail, /^b2 cannot leave the sync set while too many/);
     const unlinked = detached(B2, { follows: following(M, { linkUp: false }) });
     const again = plan({ policy: 'all', syncSets }, [[B2, unlinked]]);
     assert.ok(again.kind === 'hold' && again.reattach?.replica === B2, again.kind);
