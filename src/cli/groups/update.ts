@@ -24,7 +24,6 @@ import {
 } from './plan.ts';
 import { isLeaving, isSameServer, mismatchesOf, placeOf, planAddition, removalStep } from './server-steps.ts';
 import { planSettings } from './setting-steps.ts';
-import { writeStopProblems } from './write-stop.ts';
 
 const targetOf = ({ cluster }: Invocation, group: string) => ({ parameters: { group }, query: { cluster } });
 
@@ -106,6 +105,8 @@ export async function planUpdate(
     remove: head.removedIds,
   };
   const { problems, warnings } = await checkChanges(invocation, name, changes);
+  // Loaded only here, because it imports the core's write rule, which would slow the start of every group command.
+  const { writeStopProblems } = await import('./write-stop.ts');
   const refusals = onlyProblems(...problems, ...writeStopProblems(held, changes));
   return { ...head, ...inSequence(all, refusals), warnings };
 }
