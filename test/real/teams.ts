@@ -2,8 +2,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
-import { type Ground, taken } from '../support/ground.ts';
+import { type Ground, takenByLeader } from '../support/ground.ts';
 import { runPollux } from '../support/pollux-process.ts';
+import { ELECTION, repeatOn } from '../support/repeat-on.ts';
 import { environmentOf } from '../support/tier.ts';
 
 export const tokenOf = (team: string): string => `the-token-of-${team}-in-the-tests-of-grants`;
@@ -12,8 +13,8 @@ export const headOf = (name: string) =>
 
 export async function addTeam({ admin, tier }: Ground, name: string) {
   const token = tokenOf(name);
-  taken(
-    await admin.call('tokenAdd', { body: { name, token, role: 'owner', scope: [`default/${name}`] } }),
+  await takenByLeader(
+    () => admin.call('tokenAdd', { body: { name, token, role: 'owner', scope: [`default/${name}`] } }),
     name,
   );
   const pollux = (...line: readonly string[]) =>
@@ -21,7 +22,11 @@ export async function addTeam({ admin, tier }: Ground, name: string) {
   const apply = (declared: object, ...options: readonly string[]) => {
     const file = join(tier.directory, `application-${name}.yaml`);
     writeFileSync(file, stringify({ ...headOf(name), ...declared }));
-    return pollux('apply', file, ...options);
+    return repeatOn([ELECTION], async () => {
+      const ended = await pollux('apply', file, ...options);
+      if (ended.code !== 0 && ELECTION.pattern.test(ended.stderr)) throw new Error(ended.stderr);
+      return ended;
+    });
   };
   return { token, pollux, apply };
 }

@@ -5,7 +5,7 @@
  */
 import { KINDS } from '../../core/primitives/broker-kinds.ts';
 import { type GroupKey, keyParts } from '../../core/primitives/identifiers.ts';
-import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import { accepted, type Refusal, type Result, refused } from '../../core/primitives/refusal.ts';
 import { Declarations, type Namespace, namespacesOf } from '../../core/state/broker-names/declarations.ts';
 import { NAMING } from '../../core/state/broker-names/occupants.ts';
 import type { Command } from '../../core/state/command.ts';
@@ -41,6 +41,10 @@ const refuseUnasked = (why: string): Result<never> =>
     `It is not known whether these names exist on the brokers already. Try again, or let an operator do this. ${why}`,
   );
 
+/** An election keeps its own code, because the brokers are not at fault and the caller can simply try again. */
+const refuseUnanswered = (refusal: Refusal): Result<never> =>
+  refusal.code === 'noLeader' ? { ok: false, refusal } : refuseUnasked(refusal.message);
+
 export async function askForTopics(
   { governance }: Ports,
   places: TopicPlace[],
@@ -49,7 +53,7 @@ export async function askForTopics(
   if (places.length === 0) return accepted([]);
   const answer = await governance.view('existingTopics', { places, ownIds });
   const found = answer.ok ? answer.value : answer;
-  return found.ok ? found : refuseUnasked(found.refusal.message);
+  return found.ok ? found : refuseUnanswered(found.refusal);
 }
 
 /**
@@ -62,7 +66,7 @@ export async function askForGroups(
   needed?: readonly GroupKey[],
 ): Promise<Result<Inventory['consumerGroups']>> {
   const inventory = await governance.view('inventory', { cluster });
-  if (!inventory.ok) return refuseUnasked(inventory.refusal.message);
+  if (!inventory.ok) return refuseUnanswered(inventory.refusal);
   const { consumerGroups, problems, unreadClusters } = inventory.value;
   const [problem] = needed?.flatMap((key) => unreadClusters?.get(key) ?? []) ?? problems;
   return problem === undefined ? accepted(consumerGroups) : refuseUnasked(problem);
