@@ -70,7 +70,11 @@ test('an operator takes back the stop for a recovery that was given up, and then
     await eventually(`${id} is taken`, () => atOldTier(`server take orders ${id} --unsafe`));
   await atOldTier(`server remove orders ${scrapped.id} --no-wait`);
   await atOldTier(`group failover orders --unsafe --to ${first.id}`);
-  await eventually('the old tier has the group', async () => isWhole(await ground.group('orders')));
+  await eventually('the old tier has the group', async () => {
+    const group = await ground.group('orders');
+    const { phase, syncSets, serverChanges, alerts } = group;
+    assert.ok(isWhole(group), JSON.stringify({ alerts, phase, syncSets, serverChanges }));
+  });
   for (const { redis } of [first, second]) {
     const client = redis.client();
     assert.equal(await client.get('before').finally(() => client.disconnect()), '1');

@@ -25,5 +25,10 @@ const filesIn = (folder: string, ending: RegExp): string[] =>
     .filter((file) => ending.test(file))
     .map((file) => `${folder}/${file}`);
 
+/** A block that configures a stock client is no example of the SDK. The test of its page runs it. */
+const usesSdk = ({ code }: Example): boolean => !/from 'ioredis'/.test(code) || /from 'pollux/.test(code);
+
 export const examples = (): Example[] =>
-  ['README.md', ...filesIn('src/sdk', /\.ts$/), ...filesIn('docs', /\.md$/)].flatMap(examplesIn);
+  ['README.md', ...filesIn('src/sdk', /\.ts$/), ...filesIn('docs', /\.md$/)]
+    .flatMap(examplesIn)
+    .filter(usesSdk);
