@@ -24,10 +24,17 @@ export type LoggerOptions = {
 };
 
 const SECRET_FIELDS = ['password', 'passwd', 'token', 'secret', 'authorization', 'proof'];
-/** The nesting depths at which secrets are redacted. Pino matches a path at exactly one depth. */
-const DEPTHS = ['', '*.', '*.*.', '*.*.*.'];
+const NAMES_SECRET = new RegExp(`"(?:${SECRET_FIELDS.join('|')})":`);
 
-const redactedPaths = DEPTHS.flatMap((depth) => SECRET_FIELDS.map((field) => `${depth}${field}`));
+/**
+ * Redacts a line of JSON at every depth. Pino's own redaction walks and copies the fields of every line, which costs more
+ * than the rest of the logging, and a large tier logs thousands of lines when it loses an IDC.
+ */
+function redacted(line: string): string {
+  if (!NAMES_SECRET.test(line)) return line;
+  const hide = (name: string, value: unknown): unknown => (SECRET_FIELDS.includes(name) ? '[hidden]' : value);
+  return `${JSON.stringify(JSON.parse(line, hide))}\n`;
+}
 
 export type NodeLogger = Logger & {
   /** Writes to the same place, whatever the configured level is. */
@@ -83,8 +90,7 @@ export function createLoggerOn(
       base: { node: options.node },
       timestamp: () => `,"time":"${new Date().toISOString()}"`,
       formatters: { level: (label) => ({ level: label }) },
-      redact: { paths: redactedPaths, censor: '[hidden]' },
     },
-    { write: (line) => stream.write(visibleLines(line)) },
+    { write: (line) => stream.write(visibleLines(redacted(line))) },
   );
 }

@@ -48,7 +48,7 @@ describe('logger', () => {
     assert.match(line.err.stack, /logger\.test/);
   });
 
-  it('hides what is called like a secret, at any of the depths that we log', () => {
+  it('hides what is called like a secret, at any depth', () => {
     const [line] = linesOf((logger) =>
       logger.info(
         {
@@ -56,6 +56,7 @@ describe('logger', () => {
           redis: { password: 'hunter2', user: 'pollux' },
           request: { headers: { authorization: 'Bearer hunter2' }, options: { tls: { secret: 'hunter2' } } },
           token: 'hunter2',
+          attempts: [{ of: { peer: { login: { proof: { bytes: 'hunter2' } } } } }],
         },
         'connected',
       ),
