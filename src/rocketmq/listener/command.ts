@@ -7,6 +7,7 @@ import { LIMITS } from '../../core/primitives/limits.ts';
 import type { RequestCode } from '../wire/codes.ts';
 import type { RemotingCommand } from '../wire/remoting-command.ts';
 import type { RemotingAnswer } from './answer.ts';
+import { FailingMasters } from './failing-masters.ts';
 import { KnownBrokers } from './known-brokers.ts';
 import { LeftOutTopics } from './left-out-topics.ts';
 import { MasterClaims } from './master-claims.ts';
@@ -145,6 +146,7 @@ export type RocketmqListenerView = {
   readonly timers: TimerPort;
   readonly idcOfAddress: RocketmqListenerPorts['idcOfAddress'];
   readonly knownBrokers: KnownBrokers;
+  readonly failingMasters: FailingMasters;
   readonly claims: MasterClaims;
   readonly gate: CurrentGate;
   readonly routes: ReadyAnswers;
@@ -197,6 +199,7 @@ export function createListenerView(
     timers,
     idcOfAddress,
     knownBrokers: new KnownBrokers(nodeApi, clock),
+    failingMasters: new FailingMasters(ports),
     claims: new MasterClaims(ports),
     gate: new CurrentGate(nodeApi, clock, timers),
     routes: new ReadyAnswers(),

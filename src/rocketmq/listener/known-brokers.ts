@@ -63,14 +63,16 @@ export class KnownBrokers {
     if (spoken !== undefined) spoken.registeredAtMs = nowMs;
   }
 
-  closed(channel: number): void {
+  /** Records that a connection has closed, and returns the brokers that had used it. */
+  closed(channel: number): readonly Identity[] {
     const brokers = this.#ofChannel.get(channel);
-    if (brokers === undefined) return;
+    if (brokers === undefined) return [];
     this.#ofChannel.delete(channel);
     for (const [key, { cluster, name, address }] of brokers) {
       if (this.#living.get(key)?.channel === channel) this.#living.delete(key);
       this.#nodeApi.brokerHeard({ cluster, name, address, what: 'closed', channel });
     }
+    return [...brokers.values()];
   }
 
   /** The id and epoch in the last heartbeat that a broker of that set sent on this connection. */

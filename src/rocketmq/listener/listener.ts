@@ -299,7 +299,7 @@ function serve(
     },
     onBug: (error, request) => ports.onBug(error, String(request.code)),
     onEnd: (end) => {
-      listener.knownBrokers.closed(id);
+      for (const broker of listener.knownBrokers.closed(id)) listener.failingMasters.connectionClosed(broker);
       if (end.kind === 'malformed') ports.onTurnedAway(address, { why: 'malformed', problem: end.problem });
     },
   });

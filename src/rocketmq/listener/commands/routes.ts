@@ -99,23 +99,28 @@ const NO_SUCH_TOPIC = failure(
   'No topic route info in name server for the topic: its name is longer than any',
 );
 
+const lookUpRoute = whileCurrent(({ listener, channel, request }: RemotingCall): RemotingAnswer => {
+  const topic = textIn(request.fields, 'topic');
+  if (topic.length > LIMITS.rocketmqTopicCharacters) return NO_SUCH_TOPIC;
+  const state = listener.nodeApi.state();
+  const zone = zoneIn(request.fields);
+  const site = requesterSite(state, zone.name, channel.siteByAddress);
+  const storedOrder = orderSettingOf(state, topic);
+  const orderSetting = listener.options.orderMessageEnable === true ? storedOrder : null;
+  const viewer = { site, zone: zone.name, zoneMode: zone.isStrict };
+  const query = { topic, viewer, numberKeys: numberKeysOf(request), orderSetting };
+  return listener.routes.answer(state, keyOf(query, storedOrder), state.topicQueues.get(topic), () =>
+    routeAnswer(state, query),
+  );
+});
+
 /** 105: the route of a topic, as seen from the IDC of the client. Its answer is cached. */
 export const getRoute: ListenerCommand = {
   code: REQUEST.getRouteInfoByTopic,
-  run: whileCurrent(({ listener, channel, request }: RemotingCall): RemotingAnswer => {
-    const topic = textIn(request.fields, 'topic');
-    if (topic.length > LIMITS.rocketmqTopicCharacters) return NO_SUCH_TOPIC;
-    const state = listener.nodeApi.state();
-    const zone = zoneIn(request.fields);
-    const site = requesterSite(state, zone.name, channel.siteByAddress);
-    const storedOrder = orderSettingOf(state, topic);
-    const orderSetting = listener.options.orderMessageEnable === true ? storedOrder : null;
-    const viewer = { site, zone: zone.name, zoneMode: zone.isStrict };
-    const query = { topic, viewer, numberKeys: numberKeysOf(request), orderSetting };
-    return listener.routes.answer(state, keyOf(query, storedOrder), state.topicQueues.get(topic), () =>
-      routeAnswer(state, query),
-    );
-  }),
+  run: (call) =>
+    call.listener.failingMasters
+      .decisionsAbout(textIn(call.request.fields, 'topic'))
+      ?.then(() => lookUpRoute(call)) ?? lookUpRoute(call),
 };
 
 /**
