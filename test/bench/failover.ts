@@ -20,6 +20,7 @@ import {
   startRedisSites,
   THREE_SERVERS,
 } from './distance/redis-sites.ts';
+import { findValkey9 } from './tools.ts';
 import { NeverWroteAgain, startWriter, type Writer, writesAgain } from './writing/round.ts';
 import {
   emptyQueues,
@@ -49,6 +50,7 @@ const RESUME_WITHIN_MS = 30_000;
 
 type Fault = {
   readonly name: string;
+  readonly isPlanned?: true;
   /** The IDC of the preferred successor. */
   readonly successorIn: Idc;
   /** The IDCs with a writer. The gap is that of the first writer, and the writes of all are read back. */
@@ -64,9 +66,16 @@ const FAULTS: readonly Fault[] = [
     writersIn: ['idc-a'],
     strike: ({ sites }, master) => sites.cut(master.id, ['idc-a', 'idc-b', 'witness']),
   },
-  { name: 'planned', successorIn: 'idc-a', writersIn: ['idc-a'], strike: ({ system }) => system.move(GROUP) },
+  {
+    name: 'planned',
+    isPlanned: true,
+    successorIn: 'idc-a',
+    writersIn: ['idc-a'],
+    strike: ({ system }) => system.move(GROUP),
+  },
   {
     name: 'planned-across',
+    isPlanned: true,
     successorIn: 'idc-b',
     writersIn: ['idc-a'],
     strike: ({ system }) => system.move(GROUP),
@@ -102,6 +111,7 @@ const IOREDIS: Client = {
 const CLIENTS: Readonly<Record<SystemName, readonly Client[]>> = {
   pollux: [USUAL_CLIENT, IOREDIS],
   Sentinel: [USUAL_CLIENT],
+  'Valkey, coordinated': [USUAL_CLIENT],
 };
 
 type Trial = {
@@ -168,14 +178,18 @@ async function measureGap(trial: Trial, round: number, inTurn: LimitFunction): P
 }
 
 async function measure(size: Size, progress: Progress, selection: Selection): Promise<Outcome> {
-  const names: readonly SystemName[] = selection.alone ? ['pollux'] : ['pollux', 'Sentinel'];
-  const plan = { size, layout: selection.layout, groups: [{ name: GROUP, sites: THREE_SERVERS }] };
   const faults = FAULTS.filter(({ name }) => selection.parts.includes(name));
+  const moves = faults.filter(({ isPlanned }) => isPlanned);
+  const names: SystemName[] = selection.alone ? ['pollux'] : ['pollux', 'Sentinel'];
+  const coordinatingValkey = selection.alone || moves.length === 0 ? undefined : findValkey9(progress);
+  if (coordinatingValkey !== undefined) names.push('Valkey, coordinated');
+  const groups = [{ name: GROUP, sites: THREE_SERVERS }];
+  const plan = { size, layout: selection.layout, groups, coordinatingValkey };
   const inTurn = pLimit(1);
   const measureRounds = async (system: SystemName, redis: RedisSites): Promise<GapRound[]> => {
     const results: GapRound[] = [];
     for (let round = 1; round <= (selection.rounds ?? SIZES[size].rounds); round += 1)
-      for (const fault of faults)
+      for (const fault of system === 'Valkey, coordinated' ? moves : faults)
         for (const client of CLIENTS[system]) {
           const gap = await measureGap({ redis, fault, client, size }, round, inTurn);
           const result = { fault: fault.name, system, otherClient: client.name, ...gap };

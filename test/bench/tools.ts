@@ -49,3 +49,18 @@ export function needPrograms(programs: readonly string[], install: boolean, prog
       );
   }
 }
+
+const FIRST_VALKEY_WITH_COORDINATED_MOVES = 9;
+
+/** The server that `VALKEY_SERVER` names, if it has `SENTINEL FAILOVER COORDINATED`. Otherwise it says how to get one. */
+export function findValkey9(progress: Progress): string | undefined {
+  const program = process.env['VALKEY_SERVER'] ?? '';
+  const printed = program === '' ? '' : String(spawnSync(program, ['--version']).stdout);
+  if (Number(/^Valkey server v=(\d+)/.exec(printed)?.[1]) >= FIRST_VALKEY_WITH_COORDINATED_MOVES)
+    return program;
+  progress(
+    "Valkey's coordinated move is left out, because VALKEY_SERVER names no server of Valkey 9 or newer. " +
+      "'micromamba create -p valkey -c conda-forge valkey-server' fetches one.",
+  );
+  return undefined;
+}

@@ -62,7 +62,11 @@ export function outcomeOfGaps(
   const faults = [...new Set(rounds.map(({ fault }) => fault))];
   const systems = [...new Set(rounds.map(labelOf))];
   const peerNames = new Set(rounds.filter(({ system }) => system !== 'pollux').map(labelOf));
-  const rows = faults.flatMap((fault) => systems.map((system) => rowOf(rounds, fault, system)));
+  const wasMeasured = (fault: string, system: string): boolean =>
+    rounds.some((round) => round.fault === fault && labelOf(round) === system);
+  const rows = faults.flatMap((fault) =>
+    systems.filter((system) => wasMeasured(fault, system)).map((system) => rowOf(rounds, fault, system)),
+  );
   const quickestPeerMs = (fault: string): number => {
     const peers = rows.filter((row) => row.fault === fault && peerNames.has(row.system));
     return peers.length === 0 ? Number.NaN : Math.min(...peers.map(({ medianMs }) => medianMs));

@@ -23,7 +23,7 @@ const TIERS: Readonly<Record<Size, TierOptions>> = {
   },
 };
 
-export type SystemName = 'pollux' | 'Sentinel';
+export type SystemName = 'pollux' | 'Sentinel' | 'Valkey, coordinated';
 
 type RedisPlan = {
   readonly size: Size;
@@ -32,6 +32,8 @@ type RedisPlan = {
   readonly hasTopics?: boolean;
   /** Puts all servers of an IDC on its clients' host, because a network has too few addresses for hundreds of hosts. */
   readonly sharesHosts?: boolean;
+  /** The server program of the system `Valkey, coordinated`. */
+  readonly coordinatingValkey?: string | undefined;
 };
 
 export type RedisSites = {
@@ -58,7 +60,8 @@ export async function startRedisSites(name: SystemName, plan: RedisPlan, defer: 
   const options = { groups, redisConfig: REDIS_CONFIG, machineFor };
   const pollux =
     name === 'pollux' ? await startPolluxSystem({ ...options, hasTopics, tier: TIERS[size] }) : null;
-  const system = pollux ?? (await startSentinelSystem({ ...options, waitCount: 0 }));
+  const coordinatingValkey = name === 'Valkey, coordinated' ? plan.coordinatingValkey : undefined;
+  const system = pollux ?? (await startSentinelSystem({ ...options, waitCount: 0, coordinatingValkey }));
   defer(system.close);
   return { system, pollux, sites, clients, proxies: await applyLayout(sites, layout, defer) };
 }

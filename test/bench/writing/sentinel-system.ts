@@ -5,11 +5,16 @@
  */
 import { ANSWER_TIMEOUT_MS, eventually } from '../../support/eventually.ts';
 import { LOOPBACK, type Machine } from '../../support/machine.ts';
-import { type RedisServer, startRedis } from '../../support/redis-server.ts';
+import { REDIS_SERVER, type RedisServer, startRedis } from '../../support/redis-server.ts';
 import { inBatches } from './batches.ts';
 import { type GroupLayout, nearestFirst, type PlacedServer, type System } from './system.ts';
 
 export const DOWN_AFTER_MS = 1_000;
+/**
+ * After a coordinated move, the other Sentinels can miss the new master's answers for a second. With `DOWN_AFTER_MS`, they
+ * then replace it by an ordinary failover, which loses writes. A planned move does not depend on this setting.
+ */
+const DOWN_AFTER_IF_COORDINATED_MS = 5_000;
 const QUORUM = 2;
 /** Long enough for any failover here, short enough that one which fails is tried again within the measurement. */
 const FAILOVER_TIMEOUT_MS = 10_000;
@@ -28,6 +33,8 @@ export type SentinelOptions = {
   readonly redisConfig: readonly string[];
   /** Acknowledgements that the writer waits for; none without WAIT. */
   readonly waitCount: number;
+  /** A server of Valkey 9 or newer. It runs all servers and Sentinels, and planned moves are then `COORDINATED`. */
+  readonly coordinatingValkey?: string | undefined;
   /** Where each Sentinel and server runs, by its site and name; loopback without it. */
   readonly machineFor?: (site: string, name: string) => Promise<Machine>;
 };
@@ -36,7 +43,7 @@ type Group = { readonly name: string; readonly servers: readonly PlacedServer[] 
 
 async function startGroup(
   { name, sites }: GroupLayout,
-  { redisConfig, machineFor }: SentinelOptions,
+  { redisConfig, machineFor, coordinatingValkey: program = REDIS_SERVER }: SentinelOptions,
   started: RedisServer[],
 ): Promise<Group> {
   const servers: PlacedServer[] = [];
@@ -45,22 +52,26 @@ async function startGroup(
     const machine = (await machineFor?.(site, id)) ?? LOOPBACK;
     const follows = servers[0]?.redis.address.replace(':', ' ');
     const replication = follows === undefined ? [] : [`replicaof ${follows}`];
-    const redis = await startRedis({ config: [...redisConfig, ...replication], machine });
+    const redis = await startRedis({ config: [...redisConfig, ...replication], machine, program });
     started.push(redis);
     servers.push({ id, site, redis });
   }
   return { name, servers };
 }
 
-export const monitorLines = (name: string, masterAddress: string): string[] => [
+export const monitorLines = (name: string, masterAddress: string, downAfterMs = DOWN_AFTER_MS): string[] => [
   `sentinel monitor ${name} ${masterAddress.replace(':', ' ')} ${QUORUM}`,
-  `sentinel down-after-milliseconds ${name} ${DOWN_AFTER_MS}`,
+  `sentinel down-after-milliseconds ${name} ${downAfterMs}`,
   `sentinel failover-timeout ${name} ${FAILOVER_TIMEOUT_MS}`,
   `sentinel parallel-syncs ${name} 1`,
 ];
 
-const sentinelConfig = (groups: readonly Group[]): string[] =>
-  groups.flatMap(({ name, servers }) => monitorLines(name, servers[0]?.redis.address ?? ''));
+function sentinelConfig(groups: readonly Group[], { coordinatingValkey }: SentinelOptions): string[] {
+  const downAfterMs = coordinatingValkey === undefined ? DOWN_AFTER_MS : DOWN_AFTER_IF_COORDINATED_MS;
+  return groups.flatMap(({ name, servers }) =>
+    monitorLines(name, servers[0]?.redis.address ?? '', downAfterMs),
+  );
+}
 
 export const addressOf = ({
   address,
@@ -124,6 +135,8 @@ async function prefer(group: Group, site: string, sentinels: readonly PlacedServ
 }
 
 export async function startSentinelSystem(options: SentinelOptions): Promise<System> {
+  const program = options.coordinatingValkey ?? REDIS_SERVER;
+  const moveOptions = options.coordinatingValkey === undefined ? [] : ['COORDINATED'];
   const started: RedisServer[] = [];
   const close = async (): Promise<void> => {
     await Promise.all(started.map((server) => server.stop()));
@@ -134,7 +147,12 @@ export async function startSentinelSystem(options: SentinelOptions): Promise<Sys
     for (const site of PLACES) {
       const id = `sentinel-${site}`;
       const machine = (await options.machineFor?.(site, id)) ?? LOOPBACK;
-      const redis = await startRedis({ sentinel: true, config: sentinelConfig(groups), machine });
+      const redis = await startRedis({
+        sentinel: true,
+        config: sentinelConfig(groups, options),
+        machine,
+        program,
+      });
       sentinels.push({ id, site, redis });
       started.push(redis);
     }
@@ -174,7 +192,7 @@ export async function startSentinelSystem(options: SentinelOptions): Promise<Sys
         const order = async (): Promise<void> => {
           if (performance.now() - orderedMs < ORDER_AGAIN_MS) return;
           orderedMs = performance.now();
-          await asking.call('SENTINEL', 'FAILOVER', target).catch(() => undefined);
+          await asking.call('SENTINEL', 'FAILOVER', target, ...moveOptions).catch(() => undefined);
         };
         await eventually(
           `${target} has moved`,
