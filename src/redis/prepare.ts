@@ -100,13 +100,15 @@ async function openAccounts(
   session: ControlConnection,
   users: readonly string[],
 ): Promise<ActionStep<readonly string[]>> {
-  const replicating = await allowedAmong(
-    users.filter((name) => !isPolluxUser(name)),
-    (name) => mayRun(session, name, ['PSYNC', '?', '-1']),
-  );
+  const [replicating, configures] = await Promise.all([
+    allowedAmong(
+      users.filter((name) => !isPolluxUser(name)),
+      (name) => mayRun(session, name, ['PSYNC', '?', '-1']),
+    ),
+    mayRun(session, 'default', ['CONFIG', 'REWRITE']),
+  ]);
   if (!replicating.ok) return replicating;
   const open = replicating.value.map((name) => `take replication from user ${name}`);
-  const configures = await mayRun(session, 'default', ['CONFIG', 'REWRITE']);
   if (!configures.ok) return configures;
   if (configures.value) open.push('take administrative commands from user default');
   return taken(open);
@@ -232,9 +234,11 @@ export async function makeFileSafe(
 async function verifyPrepared(context: ActionContext): Promise<ActionStep<null>> {
   const session = await context.session();
   if (!session.ok) return session;
-  const state = await readPreparation(session.value, context);
+  const [state, follows] = await Promise.all([
+    readPreparation(session.value, context),
+    readSettings(session.value, ['replicaof']),
+  ]);
   if (!state.ok) return state;
-  const follows = await readSettings(session.value, ['replicaof']);
   if (!follows.ok) return follows;
   const { host, port } = context.settings.blackhole;
   if (follows.value.get('replicaof') !== `${host} ${port}`) {
@@ -263,7 +267,14 @@ export async function readPreparation(
 ): Promise<ActionStep<Preparation>> {
   const { steeringSecret } = context.settings;
   const missing: string[] = [];
-  const list = await session.askForStrings(['ACL', 'LIST']);
+  const [list, settings, administrator] = await Promise.all([
+    session.askForStrings(['ACL', 'LIST']),
+    readSettings(
+      session,
+      MANAGED_SETTINGS.map(([name]) => name),
+    ),
+    creatingAdministrator(context, session),
+  ]);
   if (!list.ok) return list;
   const entries = list.value.map(parseAccessEntry);
   const knows = (name: string, version = context.target.version): boolean => {
@@ -282,13 +293,8 @@ export async function readPreparation(
     entries.flatMap((entry) => (entry === null ? [] : [entry.name])),
   );
   if (!open.ok) return open;
-  const administrator = await creatingAdministrator(context, session);
   if (!administrator.ok) return administrator;
   missing.push(...open.value, ...administrator.value.map(() => ADMINISTRATOR_CHANGE));
-  const settings = await readSettings(
-    session,
-    MANAGED_SETTINGS.map(([name]) => name),
-  );
   if (!settings.ok) return settings;
   for (const [name, value] of MANAGED_SETTINGS) {
     const now = settings.value.get(name);

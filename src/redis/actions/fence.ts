@@ -74,11 +74,13 @@ async function fenceAndRestrict(
   context: ActionContext,
   { killClients }: Revoke,
 ): Promise<ActionStep<ServerReport>> {
-  const users = await session.listUsers();
+  const [users, kept, administrator] = await Promise.all([
+    session.listUsers(),
+    keptCommands(session),
+    creatingAdministrator(context, session),
+  ]);
   if (!users.ok) return users;
-  const kept = await keptCommands(session);
   if (!kept.ok) return kept;
-  const administrator = await creatingAdministrator(context, session);
   if (!administrator.ok) return administrator;
   return transactAndReport(session, [
     ...administrator.value,
