@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
 import { clusterName, groupName } from '../../../src/core/primitives/identifiers.ts';
-import { accepted } from '../../../src/core/primitives/refusal.ts';
+import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
 import { finish } from '../../../src/core/primitives/steps.ts';
 import { BROKER_NAMES_LEVEL } from '../../../src/core/state/applications/transaction.ts';
 import { commandSchema } from '../../../src/core/state/command.ts';
@@ -121,6 +121,15 @@ test("a group's first topic on Kafka needs an operator if Kafka has one of the g
   assert.match((await pay.pollux(...move)).stderr, /not known whether these names exist/);
   brokersHaveGroup('ledger', ['cards'], ['default/former-events']);
   await succeeded(pay.apply(reading('refunds'), '--plan'));
+
+  views.set(
+    'existingTopics',
+    refused('noLeader', 'This leader cannot confirm reads yet; try again shortly.'),
+  );
+  assert.match(
+    (await pay.apply(reading('refunds'))).stderr,
+    /noLeader: This leader cannot confirm reads yet/,
+  );
 
   views.set('existingTopics', accepted(['ledger.dead-letters']));
   const consent = /consent of an operator to take over the existing topic ledger\.dead-letters/;
