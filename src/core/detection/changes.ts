@@ -12,6 +12,10 @@ import { SILENT_LINK_SECONDS } from './suspicion.ts';
 const quietStageOf = ({ follows }: ServerReport): number =>
   Math.max(SILENT_LINK_SECONDS - 2, Math.min(SILENT_LINK_SECONDS, follows?.lastReceivedSecondsAgo ?? 0));
 
+/** Whether a slave's link has left the first of those stages. */
+export const hasMissedPing = (report: ServerReport): boolean =>
+  quietStageOf(report) > SILENT_LINK_SECONDS - 2;
+
 const isSameReport = (one: ServerReport, other: ServerReport, isPinged: boolean): boolean =>
   one.incarnation === other.incarnation &&
   one.role === other.role &&

@@ -12,6 +12,7 @@ import { Lateness } from '../detection/lateness.ts';
 import { LostSites } from '../detection/lost-sites.ts';
 import type { MasterProgress } from '../detection/master-progress.ts';
 import { ObserverReports, PEER_SILENT_MS } from '../detection/observer-reports.ts';
+import { isStable } from '../detection/stable-group.ts';
 import { WriteRates } from '../detection/write-rates.ts';
 import type {
   GroupKey,
@@ -135,7 +136,12 @@ export class Context {
     this.state = state;
     this.evidenceStore = new EvidenceStore(options.probeIntervalMs);
     this.replacement = new Replacement(state);
-    this.closeWatch = new CloseWatch(state);
+    this.closeWatch = new CloseWatch(state, (group) =>
+      isStable(group, {
+        evidenceOf: (replica) => this.evidenceStore.of({ group: group.key, replica }),
+        isLost: (site) => this.lostSites.has(site),
+      }),
+    );
     this.dispatcher = createControlDispatcher({
       takeId: () => this.takeId(),
       elapsed: this.lateness.elapsed,

@@ -92,6 +92,8 @@ const KEEPS_SERVERS: readonly CommandType[] = [
   'group.promote',
   'group.noteAccounts',
   'group.noteAddresses',
+  'group.noteServers',
+  'group.noteCheckpoint',
 ];
 
 export class Coordinator {

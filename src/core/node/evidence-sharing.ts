@@ -117,17 +117,12 @@ export class EvidenceSharing {
 
   /** Sends the waiting results to all other nodes. The leader adds the groups that they have to watch closely. */
   share(now: Instant): void {
-    const { closeWatch, leadership, state } = this.#context;
+    const { closeWatch, leadership } = this.#context;
     const observations = [
       ...this.#take(this.#news, SHARED_AT_ONCE.news, now),
       ...this.#take(this.#repeats, SHARED_AT_ONCE.repeats, now),
     ];
-    const groups = leadership.leading ? [...closeWatch.groups().keys()] : [];
-    this.#send(
-      observations,
-      groups.filter((key) => findGroup(state(), key)?.kind === 'redis'),
-      now,
-    );
+    this.#send(observations, leadership.leading ? closeWatch.groupsToTell() : [], now);
   }
 
   /** The leader tells the others of a new doubt at once, so that their evidence is ready when it asks for a verdict. */

@@ -115,6 +115,13 @@ export class TracedTier {
     throw new Error(tier.groups.map((group) => this.life.describe(group)).join('\n'));
   }
 
+  /** Lets this much time pass, and returns its work. */
+  async workWithin(forMs: number): Promise<readonly Work[]> {
+    this.#work = [];
+    await this.life.world.run(forMs);
+    return this.#work;
+  }
+
   #takesWrites({ key, byReplica }: TierGroup, oldEpoch: number): boolean {
     const group = must(this.life.committed.of(key), 'the group is declared').now;
     const syncSet = activeSyncSet(group);
