@@ -27,7 +27,7 @@ const BUDGETS = {
 const OVERLOAD = { lateMs: 40, periodMs: 250, step: 50 } as const;
 /** No budget makes the interval between full probes longer than `longest`. */
 const STEADY_MS = { shortest: 1_000, longest: 10_000 } as const;
-export const LONGEST_CLOSE_MS = 5_000;
+const LONGEST_CLOSE_MS = 5_000;
 /**
  * With many groups, some answer is late all the time, and each would begin a close watch. So each group beyond
  * `groupsOfSmallTier` gives the probes of a slow pace a millisecond more before they count as overdue, up to this limit.
@@ -133,14 +133,6 @@ export class ProbePaces {
   /** Whether so many groups are under close watch that they are probed less often than configured. */
   isOverBudget(): boolean {
     return this.closeMs() > this.#probeIntervalMs;
-  }
-
-  /**
-   * Whether a slave that has reported a silent link only waits for its group's turn to fail over, as hundreds do after the
-   * loss of an IDC. Its report has given the verdict all that it can, so further probes would only delay the other groups.
-   */
-  parksSilentSlaves({ steady, lostServers }: PacedGroup): boolean {
-    return steady === null && lostServers > 0 && this.isLarge() && this.isOverBudget();
   }
 
   /** The interval between two full probes of a server. `isMaster` is true only at the leader. */

@@ -8,7 +8,6 @@
  */
 
 import type { Observation, ProbeOutcome, ProbePace, ReplicaRef } from '../core/detection/evidence.ts';
-import { silentLinkForMs } from '../core/detection/suspicion.ts';
 import type { WatchTarget } from '../core/leader/effects.ts';
 import type { BackgroundTimerPort, TimerPort } from '../core/node/ports.ts';
 import type { RedisCommand, RedisConnection } from './connections.ts';
@@ -23,7 +22,7 @@ import {
   type ProbeSettings,
   probeOnNewConnection,
 } from './probe.ts';
-import { LONGEST_CLOSE_MS, nextBatchMs, type PacedGroup, type ProbePaces } from './probe-pace.ts';
+import { nextBatchMs, type PacedGroup, type ProbePaces } from './probe-pace.ts';
 
 export type WatcherSettings = ProbeSettings & {
   readonly probeIntervalMs: number;
@@ -77,8 +76,6 @@ export class ServerWatcher {
   #wasConnected = false;
   readonly #dial = (): void => void this.#send(null);
   #hasLostMaster = false;
-  /** Whether this slave is probed at the slowest pace of a close watch; see `ProbePaces.parksSilentSlaves`. */
-  #isParked = false;
   #isSiteLost = false;
   /** Whether the last result was one of a slow pace. The core does not let it age, unless it hears of an overdue probe. */
   #resultHolds = false;
@@ -192,7 +189,7 @@ export class ServerWatcher {
   #schedule(afterMs: number): number {
     const { paces, ports } = this.#all;
     const isLight = this.#getsLightProbes();
-    this.#intervalMs = this.#isParked ? LONGEST_CLOSE_MS : paces.fullMs(this.#group, isLight);
+    this.#intervalMs = paces.fullMs(this.#group, isLight);
     const stepMs = isLight ? paces.lightMs(this.#group, this.#samples.wantsQuickSamples()) : this.#intervalMs;
     const nowMs = this.#nowMs();
     // A timer may fire a little early, so count from the time for which it was set.
@@ -331,21 +328,8 @@ export class ServerWatcher {
       this.#distanceMs = Math.min(this.#distanceMs, outcome.answerMs);
       this.#all.paces.noteAnswer(this.#timerDelayMs + outcome.answerMs - this.#distanceMs, this.#nowMs());
     }
-    this.#setParked(
-      report !== null && silentLinkForMs(report) > 0 && this.#all.paces.parksSilentSlaves(this.#group),
-    );
-    // A master that answers again pings its slaves, so their reports of silent links are outdated.
-    if (report?.role === 'master')
-      for (const other of this.#all.othersOf(this)) if (other.#isParked) other.askAtOnce();
     this.#host.probed(outcome);
     this.#observe(fresh, outcome);
-  }
-
-  #setParked(isParked: boolean): void {
-    if (isParked === this.#isParked) return;
-    this.#isParked = isParked;
-    this.#stopTimer?.();
-    this.#schedule(this.#nowMs());
   }
 
   #observe(fresh: boolean, outcome: ProbeOutcome): void {

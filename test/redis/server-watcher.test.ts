@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Observation } from '../../src/core/detection/evidence.ts';
 import { parseGroupKey, replicaId, siteName } from '../../src/core/primitives/identifiers.ts';
-import { LIMITS } from '../../src/core/primitives/limits.ts';
 import { failure, type RedisConnection } from '../../src/redis/connections.ts';
 import { Prober } from '../../src/redis/prober.ts';
 import { VirtualGround } from '../simulation/redis/virtual-ground.ts';
@@ -23,8 +22,6 @@ class Scene {
   acknowledges = true;
   lagSeconds = 0;
   link: 'up' | 'down' = 'up';
-  /** For how long the slaves have received nothing. */
-  quietSeconds = 0;
   /** By how much the timers of an overloaded process are late. */
   lateMs = 0;
   readonly #groups: number;
@@ -44,17 +41,10 @@ class Scene {
       },
     );
     this.prober.onObservation((observation) => this.seen.push(observation));
-    const server = { kind: 'redis', detectionMs: 1_000, watchOnly: true } as const;
-    const siteOf = (replica: string) => siteName(replica === MASTER ? 'idc-a' : 'idc-b');
+    const server = { kind: 'redis', site: siteName('idc-a'), detectionMs: 1_000, watchOnly: true } as const;
     this.prober.watch(
       this.#keys().flatMap((group) =>
-        [MASTER, SLAVE].map((replica) => ({
-          ...server,
-          group,
-          replica,
-          address: replica,
-          site: siteOf(replica),
-        })),
+        [MASTER, SLAVE].map((replica) => ({ ...server, group, replica, address: replica })),
       ),
     );
   }
@@ -87,12 +77,7 @@ class Scene {
     const role =
       address === MASTER
         ? ['role:master', slave]
-        : [
-            'role:slave',
-            `slave_repl_offset:${offset}`,
-            `master_link_status:${this.link}`,
-            `master_last_io_seconds_ago:${this.quietSeconds}`,
-          ];
+        : ['role:slave', `slave_repl_offset:${offset}`, `master_link_status:${this.link}`];
     return ['# Replication', 'run_id:r', 'master_replid:l', ...role, `master_repl_offset:${offset}`, ''].join(
       '\r\n',
     );
@@ -207,31 +192,4 @@ test('at a slow pace, a slave that was attached is probed until its link is up, 
   scene.link = 'up';
   await scene.run(3_000);
   assert.deepEqual(probed(), [SLAVE, MASTER]);
-});
-
-test("slaves that have lost their masters' IDC wait for their turn at a slow pace, until that IDC is back", async () => {
-  const groups = LIMITS.groupsOfSmallTier + 1;
-  const scene = new Scene(groups);
-  const probesOfEachSlave = async (forMs: number): Promise<number> => {
-    await scene.run(forMs);
-    return Math.round(scene.count('s full') / groups);
-  };
-  await scene.run(2_000);
-  scene.silent = MASTER;
-  scene.prober.loseSites([siteName('idc-a')]);
-  await scene.run(1_000);
-  assert.equal(
-    await probesOfEachSlave(1_000),
-    5,
-    'a link that is not silent yet may still show a live master',
-  );
-  scene.quietSeconds = 3;
-  await scene.run(1_000);
-  assert.equal(await probesOfEachSlave(10_000), 2);
-  scene.silent = null;
-  scene.quietSeconds = 0;
-  scene.prober.loseSites([]);
-  await scene.run(1_000);
-  const probed = scene.seen.filter(({ ref }) => ref.replica === SLAVE).map(({ ref }) => ref.group);
-  assert.equal(new Set(probed).size, groups, 'an outdated report of a silent link would remove the slave');
 });

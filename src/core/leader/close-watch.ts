@@ -23,13 +23,6 @@ import type { GroupPace } from './effects.ts';
 const CLOSE_WATCH_MS = { changed: 3_000, slow: 600, told: 1_100 } as const;
 
 /**
- * In a large tier, a change keeps a group under close watch only this long, provided that the group is stable by then
- * (`detection/stable-group.ts`). After an adoption or the loss of an IDC, the probes of finished groups would otherwise
- * delay the groups that still wait.
- */
-const CLOSE_WATCH_IF_STABLE_MS = { ...CLOSE_WATCH_MS, changed: 300 } as const;
-
-/**
  * A node of a large tier watches all groups closely only after it has heard no leader for this long. During a mere
  * election the probes would be too far apart to help, and their load could cause the next election.
  */
@@ -40,18 +33,16 @@ const steadyPace = ({ key, master, detectionMs }: BrokerGroup, leads: boolean): 
   steady: { master: leads ? master : null, detectionMs },
 });
 
-type Watched = { readonly group: GroupKey; untilMs: number; untilIfStableMs: number };
+type Watched = { readonly group: GroupKey; untilMs: number };
 
 export class CloseWatch {
   readonly #state: () => MetadataState;
-  readonly #isStable: (group: BrokerGroup) => boolean;
   readonly #close = new Map<GroupKey, Watched>();
   /** The groups that came under close watch since `takeBegun` was last called. */
   #begun: GroupKey[] = [];
 
-  constructor(state: () => MetadataState, isStable: (group: BrokerGroup) => boolean) {
+  constructor(state: () => MetadataState) {
     this.#state = state;
-    this.#isStable = isStable;
   }
 
   /** The groups under close watch. The map is live. */
@@ -66,13 +57,10 @@ export class CloseWatch {
   /** Puts a group under close watch, or keeps it there. */
   doubt(group: GroupKey, { monotonicMs }: Instant, kind: keyof typeof CLOSE_WATCH_MS = 'changed'): void {
     const untilMs = monotonicMs + CLOSE_WATCH_MS[kind];
-    const untilIfStableMs = monotonicMs + CLOSE_WATCH_IF_STABLE_MS[kind];
     const watched = this.#close.get(group);
-    if (watched !== undefined) {
-      watched.untilMs = Math.max(watched.untilMs, untilMs);
-      watched.untilIfStableMs = Math.max(watched.untilIfStableMs, untilIfStableMs);
-    } else if (this.#state().groups.has(group)) {
-      this.#close.set(group, { group, untilMs, untilIfStableMs });
+    if (watched !== undefined) watched.untilMs = Math.max(watched.untilMs, untilMs);
+    else if (this.#state().groups.has(group)) {
+      this.#close.set(group, { group, untilMs });
       this.#begun.push(group);
     }
   }
@@ -99,18 +87,6 @@ export class CloseWatch {
     return paces;
   }
 
-  /** The Redis groups that the leader asks the other nodes to watch closely. */
-  groupsToTell(): GroupKey[] {
-    return [...this.#close.keys()].filter((key) => {
-      const group = findGroup(this.#state(), key);
-      return group?.kind === 'redis' && !this.#mayEndEarly(group);
-    });
-  }
-
-  #mayEndEarly(group: BrokerGroup): boolean {
-    return this.#state().groups.size > LIMITS.groupsOfSmallTier && this.#isStable(group);
-  }
-
   takeBegun(): readonly GroupKey[] {
     if (this.#begun.length === 0) return NONE;
     const begun = this.#begun;
@@ -126,12 +102,10 @@ export class CloseWatch {
   ): GroupPace[] {
     const state = this.#state();
     const paces: GroupPace[] = [];
-    for (const watched of this.#close.values()) {
-      if (monotonicMs < watched.untilIfStableMs) continue;
-      const key = watched.group;
+    for (const { group: key, untilMs } of this.#close.values()) {
+      if (monotonicMs < untilMs) continue;
       const group = findGroup(state, key);
-      const untilMs = group !== null && this.#mayEndEarly(group) ? watched.untilIfStableMs : watched.untilMs;
-      if (monotonicMs < untilMs || (group !== null && !isSettled(key, untilMs))) continue;
+      if (group !== null && !isSettled(key, untilMs)) continue;
       // Nodes of an earlier release expect a new probe result about each server twice a second.
       if (group !== null && (group.kind !== 'redis' || state.featureLevel < GOVERNANCE_LEVEL)) continue;
       this.#close.delete(key);

@@ -10,17 +10,17 @@ import type { GroupName } from '../../core/primitives/identifiers.ts';
 import { placeOf } from '../../core/state/rocketmq/topic-places.ts';
 
 /**
- * The longest delay, counted from the close. It covers an election between distant sites, and is well below the advised
+ * The longest delay, counted from the close. It covers the election of a new master between distant sites, and is well below the advised
  * timeout of a client's request. A live master that has only reconnected costs its topics' lookups this much.
  */
-export const ELECTION_AWAITED_MS = 300;
+export const LONGEST_DELAY_MS = 300;
 
 type Ports = { readonly nodeApi: Pick<NodeApi, 'state' | 'onApplied'>; readonly timers: TimerPort };
 
 export class FailingMasters {
   readonly #ports: Ports;
   /** At most one entry for each broker set. It resolves when the master has left the routes, or the time is up. */
-  readonly #decisions = new Map<GroupName, Promise<void>>();
+  readonly #delays = new Map<GroupName, Promise<void>>();
 
   constructor(ports: Ports) {
     this.#ports = ports;
@@ -29,27 +29,27 @@ export class FailingMasters {
   connectionClosed({ name, address }: { readonly name: GroupName; readonly address: string }): void {
     const { nodeApi, timers } = this.#ports;
     const isMasterInRoutes = (): boolean => nodeApi.state().namedSets.get(name)?.addresses.get(0) === address;
-    if (!isMasterInRoutes() || this.#decisions.has(name)) return;
-    const decision = new Promise<void>((resolve) => {
+    if (!isMasterInRoutes() || this.#delays.has(name)) return;
+    const delay = new Promise<void>((resolve) => {
       const end = (): void => {
         stopTimer();
         stopListening();
-        this.#decisions.delete(name);
+        this.#delays.delete(name);
         resolve();
       };
-      const stopTimer = timers.after(ELECTION_AWAITED_MS, end);
+      const stopTimer = timers.after(LONGEST_DELAY_MS, end);
       const stopListening = nodeApi.onApplied(() => {
         if (!isMasterInRoutes()) end();
       });
     });
-    this.#decisions.set(name, decision);
+    this.#delays.set(name, delay);
   }
 
   /** What a lookup of this topic has to wait for. Null if it can be answered at once. */
-  decisionsAbout(topic: string): Promise<unknown> | null {
-    if (this.#decisions.size === 0) return null;
+  delayOf(topic: string): Promise<unknown> | null {
+    if (this.#delays.size === 0) return null;
     const queues = this.#ports.nodeApi.state().topicQueues.get(topic);
-    const awaited = [...this.#decisions].filter(([name]) => placeOf(queues, name) !== null);
-    return awaited.length === 0 ? null : Promise.all(awaited.map(([, decision]) => decision));
+    const awaited = [...this.#delays].filter(([name]) => placeOf(queues, name) !== null);
+    return awaited.length === 0 ? null : Promise.all(awaited.map(([, delay]) => delay));
   }
 }

@@ -63,7 +63,7 @@ export class KnownBrokers {
     if (spoken !== undefined) spoken.registeredAtMs = nowMs;
   }
 
-  /** Records that a connection has closed, and returns the brokers that had used it. */
+  /** Records that a connection has closed, and returns its brokers, except those that send heartbeats on another one. */
   closed(channel: number): readonly Identity[] {
     const brokers = this.#ofChannel.get(channel);
     if (brokers === undefined) return [];
@@ -72,7 +72,7 @@ export class KnownBrokers {
       if (this.#living.get(key)?.channel === channel) this.#living.delete(key);
       this.#nodeApi.brokerHeard({ cluster, name, address, what: 'closed', channel });
     }
-    return [...brokers.values()];
+    return [...brokers.values()].filter((broker) => !this.isAlive(broker));
   }
 
   /** The id and epoch in the last heartbeat that a broker of that set sent on this connection. */

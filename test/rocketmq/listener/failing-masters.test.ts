@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { groupName } from '../../../src/core/primitives/identifiers.ts';
 import { systemTimers } from '../../../src/platform/clock.ts';
-import { ELECTION_AWAITED_MS } from '../../../src/rocketmq/listener/failing-masters.ts';
+import { LONGEST_DELAY_MS } from '../../../src/rocketmq/listener/failing-masters.ts';
 import { REQUEST } from '../../../src/rocketmq/wire/codes.ts';
 import { must } from '../../http/fake-node.ts';
 import { BrokerCaller } from '../../support/broker-caller.ts';
@@ -19,7 +19,7 @@ async function withTwoSets(t: TestContext) {
   const delays: (() => void)[] = [];
   const timers: typeof systemTimers = {
     after: (delayMs, action) => {
-      if (delayMs !== ELECTION_AWAITED_MS) return systemTimers.after(delayMs, action);
+      if (delayMs !== LONGEST_DELAY_MS) return systemTimers.after(delayMs, action);
       delays.push(action);
       return () => undefined;
     },

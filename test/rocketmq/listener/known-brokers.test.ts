@@ -78,7 +78,7 @@ describe('KnownBrokers', () => {
     const { knownBrokers, heartbeat } = knownAt();
     heartbeat(1, 7);
     heartbeat(1, 8);
-    knownBrokers.closed(7);
+    assert.deepEqual(knownBrokers.closed(7), [], 'so no route lookup is delayed for it');
     assert.equal(knownBrokers.isAlive(identity(1)), true);
   });
 

@@ -291,8 +291,6 @@ function perform(context: Context, group: BrokerGroup, run: GroupRun, step: Chan
       );
       return;
     case 'settle':
-      // No writer waits for this commit if the master has no member, so the failovers of other groups go first.
-      if (activeSyncSet(group)?.members.length === 0 && context.failovers.isCongested()) return;
       context.propose(run, { type: 'group.settleRules', key, epoch, keepFrom: step.keepFrom }, now);
       return;
     case 'attach':

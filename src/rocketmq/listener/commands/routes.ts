@@ -119,7 +119,7 @@ export const getRoute: ListenerCommand = {
   code: REQUEST.getRouteInfoByTopic,
   run: (call) =>
     call.listener.failingMasters
-      .decisionsAbout(textIn(call.request.fields, 'topic'))
+      .delayOf(textIn(call.request.fields, 'topic'))
       ?.then(() => lookUpRoute(call)) ?? lookUpRoute(call),
 };
 
