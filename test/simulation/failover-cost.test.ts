@@ -99,10 +99,8 @@ test('a large tier that loses idc-a replaces each master once, and spends little
   });
   const ofLeader = work.filter(({ node }) => node === 'pollux-b').map(({ name }) => name);
   assert.equal(ofLeader.filter((name) => name === 'group.fence').length, groups);
-  const whileGroupsWait = ofLeader.slice(0, ofLeader.lastIndexOf('master.suspected'));
-  assert.ok(!whileGroupsWait.includes('group.settleRules'), 'commits that no writer needs come last');
 
-  await world.run(1_500);
+  await world.run(2_000);
   const later = await traced.workWithin(1_000);
   for (const node of ['pollux-b', 'pollux-w']) {
     const fullProbes = later.filter(

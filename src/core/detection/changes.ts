@@ -12,7 +12,7 @@ import { SILENT_LINK_SECONDS } from './suspicion.ts';
 const quietStageOf = ({ follows }: ServerReport): number =>
   Math.max(SILENT_LINK_SECONDS - 2, Math.min(SILENT_LINK_SECONDS, follows?.lastReceivedSecondsAgo ?? 0));
 
-/** Whether a slave's link has left the first of those stages. */
+/** Whether a slave has received nothing for two seconds or more, although its master pings it every second. */
 export const hasMissedPing = (report: ServerReport): boolean =>
   quietStageOf(report) > SILENT_LINK_SECONDS - 2;
 

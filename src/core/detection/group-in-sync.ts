@@ -1,5 +1,5 @@
 /**
- * Decides from one node's probes whether a group is stable: its master and its members replicate, and no other server can
+ * Decides from one node's probes whether a group is in sync: its master and its members replicate, and no other server can
  * be expected back soon. In a large tier, such a group leaves the close watch early (`core/leader/close-watch.ts`).
  */
 import type { ReplicaId, SiteName } from '../primitives/identifiers.ts';
@@ -20,7 +20,7 @@ const newestReport = (evidence: ReplicaEvidence | null): ServerReport | null =>
     ? evidence.newest.outcome.report
     : null;
 
-export function isStable(group: BrokerGroup, { evidenceOf, isLost }: GroupEvidence): boolean {
+export function isInSync(group: BrokerGroup, { evidenceOf, isLost }: GroupEvidence): boolean {
   const master = masterOf(group);
   const set = activeSyncSet(group);
   if (group.phase.kind !== 'active' || master === null || set === null || set.leaving !== undefined)

@@ -1,7 +1,7 @@
 /**
  * Decides how often this node probes each Redis group. A group in doubt is under *close watch*: every node probes each
  * of its servers every `probeIntervalMs`, and the leader runs its rules after each probe. A group in which nothing has
- * happened for a few seconds is *steady*, and costs little (`src/redis/probe-pace.ts`). No decision rests on a steady
+ * happened for a while is *steady*, and costs little (`src/redis/probe-pace.ts`). No decision rests on a steady
  * group's evidence alone, because whatever could lead to one ends that state first.
  *
  * Brokers that send heartbeats set their own pace, and their groups stay in this list so that the leader's sweep
@@ -17,10 +17,17 @@ import { GOVERNANCE_LEVEL } from '../state/state-parts.ts';
 import type { GroupPace } from './effects.ts';
 
 /**
- * How long a group stays under close watch, by the cause. `slow`: a probe is overdue, and its answer or timeout follows
- * within this time. `told`: the leader has asked for the close watch, and repeats that twice a second while it lasts.
+ * How long a group stays under close watch, by the cause. `needed`: a rule needs further probes. `changed`: a commit, an
+ * action or a probe has changed something. `slow`: a probe is overdue, and its answer or timeout follows within this time.
+ * `told`: the leader has asked for the close watch, and repeats that twice a second while it lasts.
  */
-const CLOSE_WATCH_MS = { changed: 3_000, slow: 600, told: 1_100 } as const;
+const CLOSE_WATCH_MS = { needed: 3_000, changed: 3_000, slow: 600, told: 1_100 } as const;
+
+/**
+ * The same for a group of a large tier whose servers are in sync (`detection/group-in-sync.ts`). While hundreds of groups are
+ * adopted or fail over, the probes of those that are done would otherwise delay those that still wait.
+ */
+const CLOSE_WATCH_IF_IN_SYNC_MS = { ...CLOSE_WATCH_MS, changed: 300 } as const;
 
 /**
  * A node of a large tier watches all groups closely only after it has heard no leader for this long. During a mere
@@ -33,16 +40,18 @@ const steadyPace = ({ key, master, detectionMs }: BrokerGroup, leads: boolean): 
   steady: { master: leads ? master : null, detectionMs },
 });
 
-type Watched = { readonly group: GroupKey; untilMs: number };
+type Watched = { readonly group: GroupKey; untilMs: number; untilIfInSyncMs: number };
 
 export class CloseWatch {
   readonly #state: () => MetadataState;
+  readonly #isInSync: (group: BrokerGroup) => boolean;
   readonly #close = new Map<GroupKey, Watched>();
   /** The groups that came under close watch since `takeBegun` was last called. */
   #begun: GroupKey[] = [];
 
-  constructor(state: () => MetadataState) {
+  constructor(state: () => MetadataState, isInSync: (group: BrokerGroup) => boolean) {
     this.#state = state;
+    this.#isInSync = isInSync;
   }
 
   /** The groups under close watch. The map is live. */
@@ -55,12 +64,15 @@ export class CloseWatch {
   }
 
   /** Puts a group under close watch, or keeps it there. */
-  doubt(group: GroupKey, { monotonicMs }: Instant, kind: keyof typeof CLOSE_WATCH_MS = 'changed'): void {
+  doubt(group: GroupKey, { monotonicMs }: Instant, kind: keyof typeof CLOSE_WATCH_MS = 'needed'): void {
     const untilMs = monotonicMs + CLOSE_WATCH_MS[kind];
+    const untilIfInSyncMs = monotonicMs + CLOSE_WATCH_IF_IN_SYNC_MS[kind];
     const watched = this.#close.get(group);
-    if (watched !== undefined) watched.untilMs = Math.max(watched.untilMs, untilMs);
-    else if (this.#state().groups.has(group)) {
-      this.#close.set(group, { group, untilMs });
+    if (watched !== undefined) {
+      watched.untilMs = Math.max(watched.untilMs, untilMs);
+      watched.untilIfInSyncMs = Math.max(watched.untilIfInSyncMs, untilIfInSyncMs);
+    } else if (this.#state().groups.has(group)) {
+      this.#close.set(group, { group, untilMs, untilIfInSyncMs });
       this.#begun.push(group);
     }
   }
@@ -87,6 +99,20 @@ export class CloseWatch {
     return paces;
   }
 
+  /** The Redis groups that the leader asks the other nodes to watch closely: all but those whose watch is about to end early. */
+  groupsToTell({ monotonicMs }: Instant): GroupKey[] {
+    return [...this.#close.values()].flatMap(({ group: key, untilIfInSyncMs }) => {
+      const group = findGroup(this.#state(), key);
+      if (group?.kind !== 'redis') return [];
+      const isAboutToEnd = untilIfInSyncMs <= monotonicMs + CLOSE_WATCH_IF_IN_SYNC_MS.changed;
+      return isAboutToEnd && this.#mayEndEarly(group) ? [] : [key];
+    });
+  }
+
+  #mayEndEarly(group: BrokerGroup): boolean {
+    return this.#state().groups.size > LIMITS.groupsOfSmallTier && this.#isInSync(group);
+  }
+
   takeBegun(): readonly GroupKey[] {
     if (this.#begun.length === 0) return NONE;
     const begun = this.#begun;
@@ -102,10 +128,12 @@ export class CloseWatch {
   ): GroupPace[] {
     const state = this.#state();
     const paces: GroupPace[] = [];
-    for (const { group: key, untilMs } of this.#close.values()) {
-      if (monotonicMs < untilMs) continue;
+    for (const watched of this.#close.values()) {
+      if (monotonicMs < watched.untilIfInSyncMs) continue;
+      const key = watched.group;
       const group = findGroup(state, key);
-      if (group !== null && !isSettled(key, untilMs)) continue;
+      const untilMs = group !== null && this.#mayEndEarly(group) ? watched.untilIfInSyncMs : watched.untilMs;
+      if (monotonicMs < untilMs || (group !== null && !isSettled(key, untilMs))) continue;
       // Nodes of an earlier release expect a new probe result about each server twice a second.
       if (group !== null && (group.kind !== 'redis' || state.featureLevel < GOVERNANCE_LEVEL)) continue;
       this.#close.delete(key);

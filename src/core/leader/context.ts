@@ -8,11 +8,11 @@ import { releasedName } from '../alerts/released.ts';
 import type { Voter } from '../detection/confirmation.ts';
 import { type ProbeOutcome, type ReplicaRef, replicaKey, type ServerReport } from '../detection/evidence.ts';
 import { EvidenceStore } from '../detection/evidence-store.ts';
+import { isInSync } from '../detection/group-in-sync.ts';
 import { Lateness } from '../detection/lateness.ts';
 import { LostSites } from '../detection/lost-sites.ts';
 import type { MasterProgress } from '../detection/master-progress.ts';
 import { ObserverReports, PEER_SILENT_MS } from '../detection/observer-reports.ts';
-import { isStable } from '../detection/stable-group.ts';
 import { WriteRates } from '../detection/write-rates.ts';
 import type {
   GroupKey,
@@ -137,7 +137,7 @@ export class Context {
     this.evidenceStore = new EvidenceStore(options.probeIntervalMs);
     this.replacement = new Replacement(state);
     this.closeWatch = new CloseWatch(state, (group) =>
-      isStable(group, {
+      isInSync(group, {
         evidenceOf: (replica) => this.evidenceStore.of({ group: group.key, replica }),
         isLost: (site) => this.lostSites.has(site),
       }),
@@ -257,7 +257,7 @@ export class Context {
     if (effect === null) return false;
     this.emit(effect);
     // Probes have to show what the action has changed.
-    if (urgency !== 'routine') this.closeWatch.doubt(group.key, now);
+    if (urgency !== 'routine') this.closeWatch.doubt(group.key, now, 'changed');
     return true;
   }
 

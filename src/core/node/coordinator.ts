@@ -307,7 +307,7 @@ export class Coordinator {
       const run = context.runs.get(key);
       if (run?.proposedType === command.type) run.proposedAtMs = null;
       const group = findGroup(context.state(), key);
-      if (command.type !== 'group.noteCheckpoint') context.closeWatch.doubt(key, now);
+      if (command.type !== 'group.noteCheckpoint') context.closeWatch.doubt(key, now, 'changed');
       if (removed !== null) for (const feature of this.#features.all) feature.groupRemoved?.(removed, now);
       if (result.ok && command.type === 'replica.note' && group !== null)
         forgetRemoved(context, group, command.replica);
@@ -424,7 +424,7 @@ export class Coordinator {
     switch (message.type) {
       case 'confirm': {
         const { term, confirmId, ref, incarnation } = message;
-        context.closeWatch.doubt(ref.group, now);
+        context.closeWatch.doubt(ref.group, now, 'changed');
         this.#confirmations.asked(from, { term, confirmId, subject: { ref, incarnation } }, now);
         break;
       }
@@ -565,7 +565,7 @@ export class Coordinator {
     // The probes of a steady group's master drive its rules, so a group without such probes stays in the sweep.
     const isProbed =
       group.master !== null && context.evidenceStore.of({ group: group.key, replica: group.master })?.pace;
-    if (group.phase.kind !== 'active' || !isProbed) context.closeWatch.doubt(group.key, now);
+    if (group.phase.kind !== 'active' || !isProbed) context.closeWatch.doubt(group.key, now, 'changed');
     if (awaitsFirstProbes(context, group, now)) return;
     watchObstacles(context, group, run, now);
     if (group.watchOnly) {

@@ -122,7 +122,7 @@ export class EvidenceSharing {
       ...this.#take(this.#news, SHARED_AT_ONCE.news, now),
       ...this.#take(this.#repeats, SHARED_AT_ONCE.repeats, now),
     ];
-    this.#send(observations, leadership.leading ? closeWatch.groupsToTell() : [], now);
+    this.#send(observations, leadership.leading ? closeWatch.groupsToTell(now) : [], now);
   }
 
   /** The leader tells the others of a new doubt at once, so that their evidence is ready when it asks for a verdict. */
@@ -158,7 +158,7 @@ export class EvidenceSharing {
     const before = observerReports.of(ref).find(({ node }) => node === from);
     const isPinged = findGroup(state(), ref.group)?.watchOnly === false;
     if (before !== undefined && !isSameOutcome(before.said, outcome, isPinged))
-      closeWatch.doubt(ref.group, now);
+      closeWatch.doubt(ref.group, now, 'changed');
   }
 
   /** Tells the leader at once that a slave's host is gone, because writers may be waiting for that slave. */

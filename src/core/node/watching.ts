@@ -30,7 +30,7 @@ export function targetsOf(context: Context, groups: Iterable<BrokerGroup>, now: 
       if (group.kind === 'redis') newServers += group.replicas.length;
       const waitMs = 1_000 * Math.floor(newServers / LIMITS.dialsPerSecond);
       context.watchingSinceMs.set(group.key, now.monotonicMs + waitMs);
-      context.closeWatch.doubt(group.key, now);
+      context.closeWatch.doubt(group.key, now, 'changed');
     }
     for (const { id, site, endpoints } of group.replicas) {
       targets.push({

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ReplicaEvidence, ServerReport } from '../../../src/core/detection/evidence.ts';
-import { isStable } from '../../../src/core/detection/stable-group.ts';
+import { isInSync } from '../../../src/core/detection/group-in-sync.ts';
 import type { BrokerGroup } from '../../../src/core/state/state.ts';
 import {
   A2,
@@ -36,16 +36,16 @@ type Case = {
 
 /** The master m has the member a2. The servers of idc-b are outside the sync set. */
 const judge = ({ m = master(), a2 = slave(), isIdcLost = true, change }: Case): boolean =>
-  isStable(group({ syncSets: [syncSet([A2], 1)], ...change }), {
+  isInSync(group({ syncSets: [syncSet([A2], 1)], ...change }), {
     evidenceOf: (id) => (id === M ? m : id === A2 ? a2 : null),
     isLost: (site) => isIdcLost && site === SITE_B,
   });
 
-test('a group is stable if its member replicates and its other servers are in a lost IDC', () => {
+test('a group is in sync if its member replicates and its other servers are in a lost IDC', () => {
   assert.equal(judge({}), true);
 });
 
-const UNSTABLE: Readonly<Record<string, Case>> = {
+const OUT_OF_SYNC: Readonly<Record<string, Case>> = {
   [`${B1} and ${B2} may rejoin`]: { isIdcLost: false },
   'this node has never probed the master': { m: null },
   "the master's newest probe got no answer": { m: evidenceOf([0, answered(masterReport())], [1, silent()]) },
@@ -60,5 +60,5 @@ const UNSTABLE: Readonly<Record<string, Case>> = {
   },
 };
 
-for (const [why, unstable] of Object.entries(UNSTABLE))
-  test(`a group is not stable if ${why}`, () => assert.equal(judge(unstable), false));
+for (const [why, outOfSync] of Object.entries(OUT_OF_SYNC))
+  test(`a group is not in sync if ${why}`, () => assert.equal(judge(outOfSync), false));

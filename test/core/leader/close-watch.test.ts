@@ -10,7 +10,7 @@ const FIRST = parseGroupKey('main/orders-0');
 const SMALL = LIMITS.groupsOfSmallTier;
 const LARGE = LIMITS.groupsOfSmallTier + 1;
 
-function steadyGroups(count: number, isStable = false): CloseWatch {
+function steadyGroups(count: number, isInSync = false): CloseWatch {
   const { tier, leader, group } = adoptedGroup();
   const keys = Array.from({ length: count }, (_, nth) => parseGroupKey(`main/orders-${nth}`));
   const state = {
@@ -19,7 +19,7 @@ function steadyGroups(count: number, isStable = false): CloseWatch {
   };
   return new CloseWatch(
     () => state,
-    () => isStable,
+    () => isInSync,
   );
 }
 
@@ -39,27 +39,34 @@ test('a node of a large tier waits out an election before it watches all groups 
   assert.equal(large.groups().size, LARGE);
 });
 
-for (const { count, isStable, endsEarly } of [
-  { count: LARGE, isStable: true, endsEarly: true },
-  { count: LARGE, isStable: false, endsEarly: false },
-  { count: SMALL, isStable: true, endsEarly: false },
+for (const { count, isInSync, endsEarly } of [
+  { count: LARGE, isInSync: true, endsEarly: true },
+  { count: LARGE, isInSync: false, endsEarly: false },
+  { count: SMALL, isInSync: true, endsEarly: false },
 ])
-  test(`among ${count} groups, a change keeps one that is ${isStable ? 'stable' : 'not stable'} under close watch for ${endsEarly ? 'a moment' : 'seconds'}`, () => {
-    const watch = steadyGroups(count, isStable);
+  test(`among ${count} groups, a change keeps one that is ${isInSync ? 'in sync' : 'not in sync'} under close watch for ${endsEarly ? 'a moment' : 'seconds'}`, () => {
+    const watch = steadyGroups(count, isInSync);
     const isWatchedAt = (monotonicMs: number): boolean => {
       watch.endLapsed({ monotonicMs, wallMs: 0 }, true, () => true);
       return watch.has(FIRST);
     };
-    watch.doubt(FIRST, NOW);
-    assert.deepEqual(watch.groupsToTell(), endsEarly ? [] : [FIRST]);
+    watch.doubt(FIRST, NOW, 'changed');
+    assert.deepEqual(watch.groupsToTell(NOW), endsEarly ? [] : [FIRST]);
     assert.deepEqual([200, 500, 3_000].map(isWatchedAt), [true, !endsEarly, false]);
   });
 
-test('a follower watches a group that looks stable to it for as long as the leader asks', () => {
+test('a follower watches a group that looks in sync to it for as long as the leader asks', () => {
   const watch = steadyGroups(LARGE, true);
   watch.doubt(FIRST, NOW, 'told');
   assert.deepEqual(
     watch.endLapsed({ monotonicMs: 1_000, wallMs: 0 }, false, () => true),
     [],
   );
+});
+
+test('a rule that needs probes, as for a lagging slave, keeps all nodes watching a group that is in sync', () => {
+  const watch = steadyGroups(LARGE, true);
+  watch.doubt(FIRST, NOW);
+  const later = { monotonicMs: 2_500, wallMs: 0 };
+  assert.deepEqual([watch.endLapsed(later, true, () => true), watch.groupsToTell(later)], [[], [FIRST]]);
 });

@@ -78,7 +78,9 @@ export function superviseActive(
   alertOnAbsentSlaves(context, group, run, now);
   abortFailedMove(context, group, run, now);
   alertOnLockedOut(context, group, now);
-  if (awaitsProbes(context, group, run, now)) context.closeWatch.doubt(group.key, now);
+  // A planned move begins in a group that is in sync, so it must keep the close watch from ending early.
+  if (awaitsProbes(context, group, run, now))
+    context.closeWatch.doubt(group.key, now, run.move === null ? 'changed' : 'needed');
 
   // The rest decides from the committed state, so it waits while a command is about to change that state.
   if (context.awaitsProposal(run, now)) return;

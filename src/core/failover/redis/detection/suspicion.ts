@@ -74,7 +74,7 @@ export function suspectMaster(
   const suspicion = suspicionOf(context, group, run, observerOf(context, group, server, now));
   // After a stall this node abstains on all groups at once, which is no reason to probe them more often.
   if (suspicion.kind === 'abstain' ? suspicion.alert : suspicion.kind !== 'alive')
-    context.closeWatch.doubt(group.key, now);
+    context.closeWatch.doubt(group.key, now, 'changed');
   // A confirmed death is void as soon as any evidence shows the master alive.
   if (suspicion.kind !== 'suspect') {
     confirmations.close(run.round);
