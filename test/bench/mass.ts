@@ -95,7 +95,7 @@ function labelOf(leaderSite: string | null): string {
   return leaderSite === 'idc-a' ? 'pollux, leader lost too' : 'pollux, leader survives';
 }
 
-async function loseIdc(redis: RedisSites): Promise<Loss> {
+async function loseIdc(redis: RedisSites, progress: Progress): Promise<Loss> {
   const { system, pollux, sites, proxies } = redis;
   const isLost = ({ site }: { readonly site: string }): boolean => site === 'idc-a';
   for (const target of system.targets)
@@ -119,6 +119,9 @@ async function loseIdc(redis: RedisSites): Promise<Loss> {
   const timesMs = await Promise.all(slaves.map((slave) => firstWriteAfterMs(slave.redis, lostAtMs)));
   const processorMs = Math.max(...survivors.map(({ pid, beforeMs }) => processorTimeMs(pid) - beforeMs));
   const proxyMs = proxies.processorMs() - proxyBeforeMs;
+  progress(
+    `${label}: the median group took ${median(timesMs)} ms, and the last ${Math.max(...timesMs)} ms; idc-a returns`,
+  );
   for (const lost of lostProcesses) lost.signal('SIGCONT');
   await cut.heal();
   return {
@@ -184,7 +187,7 @@ async function measure(size: Size, progress: Progress, selection: Selection): Pr
         await arrange(redis, leaderSiteOfRound(round));
         progress(`round ${round}, ${name}: ${groups.length} groups are in sync`);
         await pause(SIZES[size].restMs);
-        const loss = await loseIdc(redis);
+        const loss = await loseIdc(redis, progress);
         losses.push(loss);
         progress(`round ${round}: ${JSON.stringify(rowOf(loss))}`);
       });

@@ -69,7 +69,25 @@ const FAULTS: Readonly<Record<string, Strike>> = {
   idc: ({ sites }) => sites.cut('idc-a', ['idc-b', 'witness']),
 };
 
-async function measureGap(ground: RocketmqGround, strike: Strike, name: string, size: Size): Promise<Gap> {
+/** Whether the set has all its members again. Under stock controllers it may not, even after restarts of its brokers. */
+async function becomesWhole(ground: RocketmqGround): Promise<boolean> {
+  try {
+    await ground.settle();
+    return true;
+  } catch (error) {
+    if (ground.tier.kind === 'stock') return false;
+    throw error;
+  }
+}
+
+type Measured = { readonly gap: Gap; readonly isWholeAgain: boolean };
+
+async function measureGap(
+  ground: RocketmqGround,
+  strike: Strike,
+  name: string,
+  size: Size,
+): Promise<Measured> {
   const agent = ground.agents[CLIENT_IDC];
   const flow: Flow = { name, topic: TOPIC, agent };
   const sendsSince = (fromMs: number) => () =>
@@ -87,11 +105,14 @@ async function measureGap(ground: RocketmqGround, strike: Strike, name: string, 
   const gapMs = longestGapMs(flow, struckAtMs, Date.now());
   await agent.ask('halt', name);
   await ground.repair();
-  await ground.settle();
+  const isWholeAgain = await becomesWhole(ground);
   const kept = (await agent.read(TOPIC)).get(name) ?? new Set();
   const sent = acknowledged(flow);
   const lost = sent.filter(({ n }) => !kept.has(n)).length;
-  return { leaderSite: leader.site, gapMs, hasResumed, acknowledged: sent.length, lost };
+  return {
+    gap: { leaderSite: leader.site, gapMs, hasResumed, acknowledged: sent.length, lost },
+    isWholeAgain,
+  };
 }
 
 async function measure(size: Size, progress: Progress, selection: Selection): Promise<Outcome> {
@@ -104,24 +125,31 @@ async function measure(size: Size, progress: Progress, selection: Selection): Pr
     client: { properties: ADVISED_CLIENT },
     configuration: { rocketmq: { clientPollMs: ADVISED_POLL_MS } },
   });
+  const rounds = Array.from({ length: selection.rounds ?? SIZES[size].rounds }, (_, nth) => nth + 1);
   const results: GapRound[] = [];
-  for (const [system, startTier] of tierStarters(jars, size, selection, { sites: stockSites }))
-    await closing(async (defer) => {
-      const ground = await prepareGround(jars, startTier, progress, { planner });
-      defer(ground.close);
-      await createTopics(ground);
-      await copiedTopics(ground);
-      await applyLayout(ground.sites, selection.layout, defer);
-      for (let round = 1; round <= (selection.rounds ?? SIZES[size].rounds); round += 1)
-        for (const [fault, strike] of faults) {
+  for (const [system, startTier] of tierStarters(jars, size, selection, { sites: stockSites })) {
+    const trials = rounds.flatMap((round) => faults.map(([fault, strike]) => ({ round, fault, strike })));
+    while (trials.length > 0)
+      await closing(async (defer) => {
+        const ground = await prepareGround(jars, startTier, progress, { planner });
+        defer(ground.close);
+        await createTopics(ground);
+        await copiedTopics(ground);
+        await applyLayout(ground.sites, selection.layout, defer);
+        for (let trial = trials.shift(); trial !== undefined; trial = trials.shift()) {
+          const { round, fault, strike } = trial;
           if (placesLeader)
             await placeLeader(ground.sites, controllersOf(ground.tier), leaderSiteOfRound(round));
           await ground.begin();
-          const result = { fault, system, ...(await measureGap(ground, strike, `${fault}-${round}`, size)) };
-          results.push(result);
-          progress(`round ${round}, ${describeRound(result)}`);
+          const { gap, isWholeAgain } = await measureGap(ground, strike, `${fault}-${round}`, size);
+          results.push({ fault, system, ...gap });
+          progress(`round ${round}, ${describeRound({ fault, system, ...gap })}`);
+          if (isWholeAgain) continue;
+          progress('the set has not got its members back, so the next fault meets new servers');
+          return;
         }
-    });
+      });
+  }
   return outcomeOfGaps(results, GOALS, describeStock(selection.controller));
 }
 

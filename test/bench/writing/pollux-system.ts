@@ -12,6 +12,7 @@ import { type GroupLayout, nearestFirst, type PlacedServer, type System } from '
 
 const QUEUES = 4;
 const WHOLE_TIMEOUT_MS = 120_000;
+const RESYNC_TIMEOUT_MS = 500;
 
 export type PolluxOptions = {
   readonly groups: readonly GroupLayout[];
@@ -126,8 +127,10 @@ export async function startPolluxSystem(options: PolluxOptions): Promise<PolluxS
         return found;
       },
       whole: async () => {
+        // The tier admits only a few resyncs at once, so any group may be the last one.
+        const timeoutMs = WHOLE_TIMEOUT_MS + groups.length * RESYNC_TIMEOUT_MS;
         for (const { name } of groups)
-          await eventually(`${name} is whole`, async () => isWhole(await detailOf(name)), WHOLE_TIMEOUT_MS);
+          await eventually(`${name} is whole`, async () => isWhole(await detailOf(name)), timeoutMs);
       },
       // Only a planned move names its successor. After a failure the tier chooses one by itself.
       prefer: async (target, site) => {
