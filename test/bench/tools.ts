@@ -59,8 +59,8 @@ export function findValkey9(progress: Progress): string | undefined {
   if (Number(/^Valkey server v=(\d+)/.exec(printed)?.[1]) >= FIRST_VALKEY_WITH_COORDINATED_MOVES)
     return program;
   progress(
-    "Valkey's coordinated move is left out, because VALKEY_SERVER names no server of Valkey 9 or newer. " +
-      "'micromamba create -p valkey -c conda-forge valkey-server' fetches one.",
+    `Valkey's coordinated move is left out, because VALKEY_SERVER is '${program}', which is no server of Valkey 9 or newer. ` +
+      "Run 'micromamba create -p ./valkey -c conda-forge valkey-server', and set VALKEY_SERVER=$PWD/valkey/bin/valkey-server.",
   );
   return undefined;
 }
