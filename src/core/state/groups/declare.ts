@@ -77,8 +77,6 @@ function firstEpoch(store: MutableMetadata, key: GroupKey): Epoch {
 /** A server's distinct addresses in lower case, because host names are not case-sensitive. */
 export const addressesOf = (endpoints: Endpoints): readonly string[] => {
   const { client, replication, announced } = endpoints;
-  // Each new group is compared with every server of the tier, and most servers have one address.
-  if (replication === client && announced == null) return [client.toLowerCase()];
   return [...new Set([client, replication, announced ?? client].map((address) => address.toLowerCase()))];
 };
 
