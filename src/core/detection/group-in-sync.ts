@@ -14,7 +14,7 @@ export type GroupEvidence = {
   isLost(site: SiteName): boolean;
 };
 
-/** The report of the newest probe. Null if that probe got none, or if the server's host was checked since. */
+/** The report of the newest probe. Null if that probe got no report, or if the server's host was checked since. */
 const newestReport = (evidence: ReplicaEvidence | null): ServerReport | null =>
   evidence?.host === null && evidence.newest.outcome.kind === 'answered'
     ? evidence.newest.outcome.report
@@ -29,7 +29,7 @@ export function isInSync(group: BrokerGroup, { evidenceOf, isLost }: GroupEviden
     const member = set.members.find(({ replica }) => replica === id);
     if (id !== master.id && member === undefined) return isLost(site);
     const report = newestReport(evidenceOf(id));
-    if (report === null || report.incarnation !== (member ?? group.reigns.at(-1))?.incarnation) return false;
+    if (report === null || report.incarnation !== (member ?? master).incarnation) return false;
     if (member === undefined)
       return report.role === 'master' && (report.goodSlaves ?? report.connectedSlaves) >= set.members.length;
     const followsMaster = report.follows?.address === master.endpoints.replication;

@@ -24,8 +24,8 @@ import type { GroupPace } from './effects.ts';
 const CLOSE_WATCH_MS = { needed: 3_000, changed: 3_000, slow: 600, told: 1_100 } as const;
 
 /**
- * The same for a group of a large tier whose servers are in sync (`detection/group-in-sync.ts`). While hundreds of groups are
- * adopted or fail over, the probes of those that are done would otherwise delay those that still wait.
+ * The same for a group that is in sync (`detection/group-in-sync.ts`), if its tier is large. While hundreds of groups are
+ * adopted or fail over, the probes of the finished groups would otherwise delay the waiting groups.
  */
 const CLOSE_WATCH_IF_IN_SYNC_MS = { ...CLOSE_WATCH_MS, changed: 300 } as const;
 

@@ -41,7 +41,7 @@ const refuseUnasked = (why: string): Result<never> =>
     `It is not known whether these names exist on the brokers already. Try again, or let an operator do this. ${why}`,
   );
 
-/** An election keeps its own code, because the brokers are not at fault and the caller can simply try again. */
+/** A refusal during a leader election keeps its code `noLeader`, because the brokers are not at fault and the caller can simply try again. */
 const refuseUnanswered = (refusal: Refusal): Result<never> =>
   refusal.code === 'noLeader' ? { ok: false, refusal } : refuseUnasked(refusal.message);
 

@@ -78,7 +78,7 @@ export function superviseActive(
   alertOnAbsentSlaves(context, group, run, now);
   abortFailedMove(context, group, run, now);
   alertOnLockedOut(context, group, now);
-  // A planned move begins in a group that is in sync, so it must keep the close watch from ending early.
+  // A planned move begins in a group that is in sync. The close watch of such a group must not end early.
   if (awaitsProbes(context, group, run, now))
     context.closeWatch.doubt(group.key, now, run.move === null ? 'changed' : 'needed');
 
