@@ -6,6 +6,8 @@
 import { assert } from './assert.ts';
 import { GROUPS_OF_SMALL_TIER, LAG_OF_TROUBLE_MS } from './console-limits.ts';
 
+const HISTORY_RECORDS = 1_000;
+
 export const LIMITS = {
   /** Largest encoded command; larger proposals are refused at the listener. */
   commandBytes: 256 * 1024,
@@ -276,7 +278,7 @@ export const LIMITS = {
   /** Changes by operators that the history keeps. */
   historyChanges: 500,
   /** Failover, switchover and drill records kept, oldest dropped first. */
-  historyRecords: 1_000,
+  historyRecords: HISTORY_RECORDS,
   /** How many of the `historyRecords` may be about suspicions that led to no failover. */
   historyNotes: 300,
   /** Drills (evacuations and returns of an IDC) that are kept. Only the newest keeps a row for each group. */
@@ -323,9 +325,9 @@ export const LIMITS = {
   evidencePerRecord: 64,
   /**
    * Tails (an old master's unreplicated writes) that a node keeps, and their total bytes. The oldest are
-   * deleted first.
+   * deleted first. A lost IDC leaves one tail for each of its masters, so there is room for one per history record.
    */
-  tailsKept: 64,
+  tailsKept: HISTORY_RECORDS,
   tailBytesKept: 1024 * 1024 * 1024,
   /** Commands from an old master's saved unreplicated writes that one answer shows, and their total bytes. */
   tailCommandsShown: 10_000,
@@ -334,8 +336,11 @@ export const LIMITS = {
   formerMastersShown: 10,
   /** Files of an old master's unreplicated writes that a node reads at once to show them. */
   tailsReadAtOnce: 1,
-  /** Old masters whose unreplicated writes wait to be saved to disk. Those of further ones are not saved. */
-  tailsWaiting: 256,
+  /**
+   * Small tails that a node writes to disk at the same time. A write of the Raft log may wait behind their syncs, because
+   * both use one thread pool.
+   */
+  tailsWrittenAtOnce: 32,
   /** Backups that one node sends at once, and how long a reader may take for one. */
   backupsSentAtOnce: 2,
   backupSendMs: 600_000,

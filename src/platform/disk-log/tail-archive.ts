@@ -3,7 +3,9 @@
  * and their description in another. Both are synced before they are renamed, the description last, so that a listed
  * archive is complete. The oldest are deleted when there are too many, or they take too much space.
  *
- * Raft runs on the same thread, and its log is on the same disk. So tails are written one at a time, in small pieces.
+ * Raft runs on the same thread, and its log is on the same disk. So a large tail is written alone, in small pieces.
+ * Small tails are written in batches that share the sync of the directory: an IDC returns with hundreds of old masters
+ * at once, and the fence of each waits for its tail.
  */
 import { createHash } from 'node:crypto';
 import { mkdir, open, readdir, readFile, rename, rm, stat } from 'node:fs/promises';
@@ -11,6 +13,7 @@ import { join } from 'node:path';
 import type { TailNote, TailPort } from '../../core/node/ports.ts';
 import type { NodeName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
+import { sum } from '../../core/primitives/lists.ts';
 import { syncDirectoryAside } from './durable-names.ts';
 
 export type TailArchive = TailPort & {
@@ -75,67 +78,114 @@ const describe = (note: TailNote, sha256: string, keptWallMs: number): string =>
     2,
   )}\n`;
 
+/** Lists the archive files, oldest first. */
+async function listFiles(directory: string) {
+  const names = (await readdir(directory)).filter((name) => name.endsWith('.resp'));
+  const found = await Promise.all(names.map((name) => unlessMissing(stat(join(directory, name)))));
+  return names
+    .flatMap((name, at) => {
+      const file = found[at] ?? null;
+      return file === null ? [] : [{ name, size: file.size, mtimeMs: file.mtimeMs }];
+    })
+    .sort((one, other) => one.mtimeMs - other.mtimeMs || (one.name < other.name ? -1 : 1));
+}
+
+/** Deletes the oldest files until the archive is within its bounds. The files in `newest` stay in any case. */
+async function evict(directory: string, bounds: Bounds, newest: ReadonlySet<string>): Promise<void> {
+  const files = await listFiles(directory);
+  let bytes = sum(files.map(({ size }) => size));
+  let count = files.length;
+  const oldest: string[] = [];
+  for (const { name, size } of files) {
+    if (newest.has(name) || (count <= bounds.tails && bytes <= bounds.bytes)) continue;
+    oldest.push(name);
+    count -= 1;
+    bytes -= size;
+  }
+  await Promise.all(
+    oldest.map(async (name) => {
+      await rm(join(directory, name.replace(/\.resp$/, '.json')), { force: true });
+      await rm(join(directory, name), { force: true });
+    }),
+  );
+}
+
+type Waiting = {
+  readonly stem: string;
+  readonly note: TailNote;
+  readonly bytes: Uint8Array;
+  /** Receives the SHA-256 of the bytes, once they are durable. */
+  readonly resolve: (sha256: string) => void;
+  readonly reject: (error: unknown) => void;
+};
+
+/** Removes the next batch from the queue. Two attempts at one tail have the same file, so they never share a batch. */
+function takeBatch(queue: Waiting[]): Waiting[] {
+  const stems = new Set<string>();
+  let batchBytes = 0;
+  for (const { stem, bytes } of queue) {
+    batchBytes += bytes.length;
+    const isFull = stems.size === LIMITS.tailsWrittenAtOnce || batchBytes > PIECE_BYTES;
+    if (stems.has(stem) || (stems.size > 0 && isFull)) break;
+    stems.add(stem);
+  }
+  return queue.splice(0, stems.size);
+}
+
 export function openTailArchive(
   options: { readonly dataDirectory: string; readonly node: NodeName; readonly bounds?: Bounds },
   nowWallMs: () => number,
 ): TailArchive {
   const directory = join(options.dataDirectory, 'tails');
   const bounds = options.bounds ?? { tails: LIMITS.tailsKept, bytes: LIMITS.tailBytesKept };
+  const queue: Waiting[] = [];
+  let isWriting = false;
 
-  /** Lists the archive files, oldest first. */
-  const listed = async () => {
-    const names = (await readdir(directory)).filter((name) => name.endsWith('.resp'));
-    const found = await Promise.all(names.map((name) => unlessMissing(stat(join(directory, name)))));
-    return names
-      .flatMap((name, at) => {
-        const file = found[at] ?? null;
-        return file === null ? [] : [{ name, size: file.size, mtimeMs: file.mtimeMs }];
-      })
-      .sort((one, other) => one.mtimeMs - other.mtimeMs || (one.name < other.name ? -1 : 1));
-  };
-
-  const remove = async (name: string): Promise<void> => {
-    await rm(join(directory, name.replace(/\.resp$/, '.json')), { force: true });
-    await rm(join(directory, name), { force: true });
-  };
-
-  const evict = async (newest: string): Promise<void> => {
-    const kept = await listed();
-    let bytes = kept.reduce((sum, { size }) => sum + size, 0);
-    let count = kept.length;
-    for (const { name, size } of kept) {
-      if (name === newest || (count <= bounds.tails && bytes <= bounds.bytes)) continue;
-      await remove(name);
-      count -= 1;
-      bytes -= size;
+  /** A failure rejects only this tail, so that the others of its batch are still saved. */
+  const writeFiles = async (tail: Waiting) => {
+    const path = join(directory, tail.stem);
+    try {
+      const sha256 = await writeSynced(`${path}.resp`, tail.bytes);
+      await writeSynced(`${path}.json`, Buffer.from(describe(tail.note, sha256, nowWallMs())));
+      return [{ ...tail, sha256 }];
+    } catch (error) {
+      tail.reject(error);
+      return [];
     }
   };
 
-  const write = async (note: TailNote, bytes: Uint8Array) => {
+  const writeBatch = async (batch: readonly Waiting[]): Promise<void> => {
     await mkdir(directory, { recursive: true, mode: 0o700 });
-    const stem = stemOf(note);
-    const sha256 = await writeSynced(join(directory, `${stem}.resp`), bytes);
-    await writeSynced(join(directory, `${stem}.json`), Buffer.from(describe(note, sha256, nowWallMs())));
+    const written = (await Promise.all(batch.map(writeFiles))).flat();
     await syncDirectoryAside(directory);
     await syncDirectoryAside(options.dataDirectory);
-    await evict(`${stem}.resp`);
-    return { node: options.node, file: `tails/${stem}.resp`, sha256 };
+    await evict(directory, bounds, new Set(written.map(({ stem }) => `${stem}.resp`)));
+    for (const { resolve, sha256 } of written) resolve(sha256);
   };
 
-  let waiting = 0;
-  let last: Promise<unknown> = Promise.resolve();
+  const writeQueue = async (): Promise<void> => {
+    isWriting = true;
+    while (queue.length > 0) {
+      const batch = takeBatch(queue);
+      await writeBatch(batch).catch((error: unknown) => {
+        for (const { reject } of batch) reject(error);
+      });
+    }
+    isWriting = false;
+  };
 
   return {
-    keep: (note, bytes) => {
-      if (waiting >= LIMITS.tailsWaiting)
-        return Promise.reject(new Error(`${waiting} tails of old masters wait to be written`));
-      waiting += 1;
-      const leave = (): void => {
-        waiting -= 1;
-      };
-      const kept = last.then(() => write(note, bytes));
-      last = kept.then(leave, leave);
-      return kept;
+    keep: async (note, bytes) => {
+      // Tails that exceed the archive's bounds together would only evict one another.
+      const waitingBytes = sum(queue.map((tail) => tail.bytes.length));
+      if (queue.length >= bounds.tails || (queue.length > 0 && waitingBytes + bytes.length > bounds.bytes))
+        throw new Error(`${queue.length} tails of old masters wait to be written`);
+      const stem = stemOf(note);
+      const sha256 = await new Promise<string>((resolve, reject) => {
+        queue.push({ stem, note, bytes, resolve, reject });
+        if (!isWriting) void writeQueue();
+      });
+      return { node: options.node, file: `tails/${stem}.resp`, sha256 };
     },
     read: async (file) => {
       const name = /^tails\/([A-Za-z0-9._,~-]+\.resp)$/.exec(file)?.[1];

@@ -1,6 +1,14 @@
 import assert from 'node:assert/strict';
 import { createHash, randomBytes } from 'node:crypto';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, utimesSync, writeFileSync } from 'node:fs';
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  utimesSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -81,7 +89,7 @@ test('beyond the bounds the oldest go, the newest never', async (t) => {
   assert.equal(readdirSync(join(dataDirectory, 'tails')).length, 2, 'descriptions go with their tails');
 });
 
-test('tails are written one after the other, and one that cannot be written holds up none', async (t) => {
+test('large tails are written whole, and one that cannot be written holds up none', async (t) => {
   const dataDirectory = directoryFor(t);
   const archive = openTailArchive({ dataDirectory, node }, () => 0);
   const bytes = randomBytes(3 * 1024 * 1024 + 5);
@@ -95,12 +103,60 @@ test('tails are written one after the other, and one that cannot be written hold
   }
 });
 
-test('no more tails wait than there is room for', async (t) => {
+test('no more tails wait than the archive could keep', async (t) => {
+  for (const bounds of [
+    { tails: 3, bytes: 1_000 },
+    { tails: 1_000, bytes: 3 },
+  ]) {
+    const archive = openTailArchive({ dataDirectory: directoryFor(t), node, bounds }, () => 0);
+    // The first tail is written at once, so it does not wait.
+    const kept = [2, 3, 4, 5].map((number) => archive.keep(note(number, 1), Buffer.from('x')));
+    await assert.rejects(archive.keep(note(6, 1), Buffer.from('x')), /3 tails .* wait to be written/);
+    await Promise.all(kept);
+    await archive.keep(note(6, 1), Buffer.from('x'));
+  }
+});
+
+test('the tails of 400 masters that return together are all kept, in few turns of the event loop', async (t) => {
   const archive = openTailArchive({ dataDirectory: directoryFor(t), node }, () => 0);
-  const kept = Array.from({ length: LIMITS.tailsWaiting }, () => archive.keep(note(2, 1), Buffer.from('x')));
-  await assert.rejects(archive.keep(note(3, 1), Buffer.from('x')), /wait to be written/);
-  await Promise.all(kept);
-  await archive.keep(note(3, 1), Buffer.from('x'));
+  const numbers = Array.from({ length: 400 }, (_, at) => at + 2);
+  // A busy node spends milliseconds on each turn, so the number of turns decides how long the fences wait.
+  const turnsWithResult = new Set<number>();
+  let turn = 0;
+  const counting = setInterval(() => {
+    turn += 1;
+  }, 1);
+  t.after(() => clearInterval(counting));
+  const kept = await Promise.all(
+    numbers.map(async (number) => {
+      const { file } = await archive.keep(note(number, 1), Buffer.from(String(number)));
+      turnsWithResult.add(turn);
+      return file;
+    }),
+  );
+  assert.deepEqual(await Promise.all(kept.map(async (file) => Number(await archive.read(file)))), numbers);
+  const batches = 1 + Math.ceil(numbers.length / LIMITS.tailsWrittenAtOnce);
+  assert.ok(turnsWithResult.size <= batches, `results came in ${turnsWithResult.size} turns`);
+});
+
+test('a tail that fails costs no other of its batch, and two attempts at one tail leave the later', async (t) => {
+  const dataDirectory = directoryFor(t);
+  const archive = openTailArchive({ dataDirectory, node }, () => 0);
+  mkdirSync(join(dataDirectory, 'tails/main~orders~3~orders-1.resp.new'), { recursive: true });
+  const attempts = [
+    [2, 'first'],
+    [3, 'in the way'],
+    [4, 'earlier'],
+    [4, 'later'],
+  ] as const;
+  const results = await Promise.allSettled(
+    attempts.map(([number, text]) => archive.keep(note(number, 1), Buffer.from(text))),
+  );
+  assert.deepEqual(
+    results.map(({ status }) => status),
+    ['fulfilled', 'rejected', 'fulfilled', 'fulfilled'],
+  );
+  assert.equal(String(await archive.read('tails/main~orders~4~orders-1.resp')), 'later');
 });
 
 test('no two tails have one file, whatever their names are and however long', async (t) => {
