@@ -92,16 +92,39 @@ export function register(call: RemotingCall, outline: Outline): NowOrLater<Resul
   const { header, checksum } = outline;
   const atArrival = versionInState(listener.nodeApi.state(), header);
   return listener.turns.inTurn(header.address, () => {
-    if (isKnown(listener, outline)) return noteLeftOut(listener, header, [], false);
+    if (isKnown(listener, outline)) {
+      noteSignOfLife(call, header);
+      return noteLeftOut(listener, header, [], false);
+    }
     return andThen(readingOf(call, outline), (reading) => {
       if (!reading.ok) return reading;
       const taking = { listener, atArrival, reading: reading.value };
-      if (needsNoCommit(taking, checksum)) return remember(taking, checksum, NONE_LACKING, []);
-      return andThen(listener.claims.judge(reading.value.head), (claim) =>
-        claim.ok ? commitAndRemember(taking, checksum, request.body.length) : claim,
-      );
+      if (needsNoCommit(taking, checksum)) {
+        noteSignOfLife(call, header);
+        return remember(taking, checksum, NONE_LACKING, []);
+      }
+      return andThen(listener.claims.judge(reading.value.head), (claim) => {
+        if (isOfThatBroker(taking, claim)) noteSignOfLife(call, header);
+        return claim.ok ? commitAndRemember(taking, checksum, request.body.length) : claim;
+      });
     });
   });
+}
+
+/**
+ * The sign of life has to precede the commit. Otherwise the leader would see the new registration while the broker's
+ * last known connection is a closed one, and could remove the broker from the routes again.
+ */
+function noteSignOfLife({ listener, channel }: RemotingCall, header: RegistrationHeader): void {
+  const { cluster, name, address, brokerId } = header;
+  const sign = { cluster, name, address, brokerId, channel: channel.id };
+  listener.knownBrokers.registered({ ...sign, what: 'registered' });
+}
+
+/** A refused registration proves nothing about the broker that it names, unless it is merely out of date. */
+function isOfThatBroker({ listener, reading: { head, topicCount } }: Taking, claim: Result<null>): boolean {
+  const judged = claim.ok ? registrationStanding(listener.nodeApi.state(), head, topicCount) : claim;
+  return judged.ok || judged.refusal.code === 'staleRegistration';
 }
 
 async function commitAndRemember(taking: Taking, checksum: number, bytes: number): Promise<Result<null>> {

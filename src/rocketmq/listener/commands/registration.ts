@@ -94,12 +94,9 @@ export const registerBroker: ListenerCommand = {
 
 function registerAndAnswer(call: RemotingCall, outline: Outline): NowOrLater<RemotingAnswer> {
   return andThen(register(call, outline), (registered) => {
-    if (!registered.ok && registered.refusal.code !== 'staleRegistration')
-      return failedAnswer(registered.refusal);
-    const { cluster, name, address, brokerId } = outline.header;
-    const channel = call.channel.id;
-    call.listener.knownBrokers.registered({ cluster, name, address, brokerId, channel, what: 'registered' });
-    if (!registered.ok) return SUCCESS;
+    if (!registered.ok)
+      return registered.refusal.code === 'staleRegistration' ? SUCCESS : failedAnswer(registered.refusal);
+    const { name, address } = outline.header;
     return awaitsVerdict(call.listener.nodeApi.state(), name, address)
       ? answerAfterVerdict(call, outline.header)
       : answerTo(call, outline.header);

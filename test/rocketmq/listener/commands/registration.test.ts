@@ -49,6 +49,15 @@ describe('register broker', () => {
       assert.deepEqual(listener.bugs, []);
     });
 
+    it('is a sign of life before it is committed, so the leader never judges it by a closed connection', async (t) => {
+      const listener = await opened(t);
+      const { node } = listener;
+      const proposalsAtSign: number[] = [];
+      t.mock.method(node, 'brokerHeard', () => void proposalsAtSign.push(node.submitted.length));
+      assert.equal((await (await listener.broker(A)).register()).code, RESPONSE.success);
+      assert.deepEqual([proposalsAtSign, proposals(listener)], [[0], ['registration.set']]);
+    });
+
     it('costs no commit while nothing has changed, and is evidence every time', async (t) => {
       const listener = await opened(t);
       for (let nth = 0; nth < 5; nth += 1)
