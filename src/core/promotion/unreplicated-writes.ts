@@ -17,7 +17,13 @@ import {
 } from '../primitives/stored-details.ts';
 import { retainedOf } from '../state/groups/restarts.ts';
 import { findReplica, isAwaySinceRestore, isNamedByRules } from '../state/queries.ts';
-import type { BrokerGroup, HistoryRecord, KeptTail, MetadataState } from '../state/state.ts';
+import {
+  type BrokerGroup,
+  EARLIER_TAILS_KEPT,
+  type HistoryRecord,
+  type KeptTail,
+  type MetadataState,
+} from '../state/state.ts';
 import { findMove } from '../state/tier/history.ts';
 
 export type WritesFinding = {
@@ -73,12 +79,12 @@ const savedWallMs = ({ steps }: HistoryRecord): number =>
 
 /** Whether the file is lost, because its node has left the tier, or has made room for newer files. */
 function isFileGone({ members, history }: MetadataState, move: HistoryRecord, tail: KeptTail): boolean {
-  const sinceThen = history.flatMap((record) =>
-    record.tail?.node === tail.node && savedWallMs(record) >= savedWallMs(move) ? record.tail.bytes : [],
-  );
-  return (
-    !members.has(tail.node) || sinceThen.length > LIMITS.tailsKept || sum(sinceThen) > LIMITS.tailBytesKept
-  );
+  const sinceThen = history
+    .filter((record) => record.tail?.node === tail.node && savedWallMs(record) >= savedWallMs(move))
+    .toSorted((one, other) => savedWallMs(one) - savedWallMs(other));
+  const wasTooMany = sinceThen.some(({ tailsKept = EARLIER_TAILS_KEPT }, before) => before >= tailsKept);
+  const bytes = sum(sinceThen.map((record) => record.tail?.bytes ?? 0));
+  return !members.has(tail.node) || wasTooMany || bytes > LIMITS.tailBytesKept;
 }
 
 /** Why the attempt to save the unreplicated writes of this move has left no complete copy. */

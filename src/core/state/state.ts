@@ -707,6 +707,10 @@ export const keptTailSchema = z.strictObject({
 export type KeptTail = Replicated<typeof keptTailSchema>;
 export type TailCounts = Pick<KeptTail, keyof typeof tailCountsShape>;
 
+/** The feature level from which every node keeps `LIMITS.tailsKept` tails. Earlier releases keep fewer. */
+export const MORE_TAILS_LEVEL = 11;
+export const EARLIER_TAILS_KEPT = 64;
+
 const historyRecordSchema = z.strictObject({
   id: recordIdSchema,
   group: groupKeySchema,
@@ -730,6 +734,8 @@ const historyRecordSchema = z.strictObject({
   }),
   /** The old master's saved unreplicated writes. Null if it never returned with any, or they were not saved. */
   tail: keptTailSchema.nullable(),
+  /** How many tails a node kept when this one was saved. Left out below `MORE_TAILS_LEVEL`. */
+  tailsKept: countSchema.optional(),
   outcome: z.enum(['running', 'completed', 'superseded', 'reinstated', ...suspicionOutcomeSchema.options]),
 });
 export type HistoryRecord = Replicated<typeof historyRecordSchema>;

@@ -22,7 +22,7 @@ const tailView = ({ cut, offset, ...tail }: KeptTail) => ({
 });
 
 /** Converts a history record (a change of master, or a suspected failure that led to none) to its HTTP form. */
-export const historyView = (record: HistoryRecord): HistoryRecordAnswer => ({
+export const historyView = ({ tailsKept: _tailsKept, ...record }: HistoryRecord): HistoryRecordAnswer => ({
   ...record,
   ...keyParts(record.group),
   evidence: [...record.evidence],

@@ -78,31 +78,36 @@ const describe = (note: TailNote, sha256: string, keptWallMs: number): string =>
     2,
   )}\n`;
 
-/** Lists the archive files, oldest first. */
-async function listFiles(directory: string) {
+/** The size of each archive file by its name, oldest first. */
+type Sizes = Map<string, number>;
+
+/** Reads the sizes in slices, to leave room for the Raft log in the thread pool. A node does that once. */
+async function readSizes(directory: string): Promise<Sizes> {
+  const files: { name: string; size: number; mtimeMs: number }[] = [];
   const names = (await readdir(directory)).filter((name) => name.endsWith('.resp'));
-  const found = await Promise.all(names.map((name) => unlessMissing(stat(join(directory, name)))));
-  return names
-    .flatMap((name, at) => {
-      const file = found[at] ?? null;
-      return file === null ? [] : [{ name, size: file.size, mtimeMs: file.mtimeMs }];
-    })
-    .sort((one, other) => one.mtimeMs - other.mtimeMs || (one.name < other.name ? -1 : 1));
+  const readSize = async (name: string): Promise<void> => {
+    const file = await unlessMissing(stat(join(directory, name)));
+    if (file !== null) files.push({ name, size: file.size, mtimeMs: file.mtimeMs });
+  };
+  while (names.length > 0) await Promise.all(names.splice(0, LIMITS.tailsWrittenAtOnce).map(readSize));
+  files.sort((one, other) => one.mtimeMs - other.mtimeMs || (one.name < other.name ? -1 : 1));
+  return new Map(files.map(({ name, size }) => [name, size]));
 }
 
-/** Deletes the oldest files until the archive is within its bounds. The files in `newest` stay in any case. */
-async function evict(directory: string, bounds: Bounds, newest: ReadonlySet<string>): Promise<void> {
-  const files = await listFiles(directory);
-  let bytes = sum(files.map(({ size }) => size));
-  let count = files.length;
+/**
+ * Deletes the oldest files until the archive is within its bounds. The `newest` files stay in any case. A file that
+ * cannot be deleted is left behind until the node restarts, because that is no reason to give up newer tails.
+ */
+async function evict(directory: string, sizes: Sizes, bounds: Bounds, newest: number): Promise<void> {
+  let bytes = sum([...sizes.values()]);
   const oldest: string[] = [];
-  for (const { name, size } of files) {
-    if (newest.has(name) || (count <= bounds.tails && bytes <= bounds.bytes)) continue;
+  for (const [name, size] of sizes) {
+    if (sizes.size <= newest || (sizes.size <= bounds.tails && bytes <= bounds.bytes)) break;
     oldest.push(name);
-    count -= 1;
+    sizes.delete(name);
     bytes -= size;
   }
-  await Promise.all(
+  await Promise.allSettled(
     oldest.map(async (name) => {
       await rm(join(directory, name.replace(/\.resp$/, '.json')), { force: true });
       await rm(join(directory, name), { force: true });
@@ -140,6 +145,7 @@ export function openTailArchive(
   const bounds = options.bounds ?? { tails: LIMITS.tailsKept, bytes: LIMITS.tailBytesKept };
   const queue: Waiting[] = [];
   let isWriting = false;
+  let sizes: Sizes | undefined;
 
   /** A failure rejects only this tail, so that the others of its batch are still saved. */
   const writeFiles = async (tail: Waiting) => {
@@ -156,10 +162,15 @@ export function openTailArchive(
 
   const writeBatch = async (batch: readonly Waiting[]): Promise<void> => {
     await mkdir(directory, { recursive: true, mode: 0o700 });
+    sizes ??= await readSizes(directory);
     const written = (await Promise.all(batch.map(writeFiles))).flat();
     await syncDirectoryAside(directory);
     await syncDirectoryAside(options.dataDirectory);
-    await evict(directory, bounds, new Set(written.map(({ stem }) => `${stem}.resp`)));
+    for (const { stem, bytes } of written) {
+      sizes.delete(`${stem}.resp`);
+      sizes.set(`${stem}.resp`, bytes.length);
+    }
+    await evict(directory, sizes, bounds, Math.max(1, written.length));
     for (const { resolve, sha256 } of written) resolve(sha256);
   };
 
@@ -176,7 +187,7 @@ export function openTailArchive(
 
   return {
     keep: async (note, bytes) => {
-      // Tails that exceed the archive's bounds together would only evict one another.
+      // If the waiting tails already fill the archive, saving a further one would delete one of them.
       const waitingBytes = sum(queue.map((tail) => tail.bytes.length));
       if (queue.length >= bounds.tails || (queue.length > 0 && waitingBytes + bytes.length > bounds.bytes))
         throw new Error(`${queue.length} tails of old masters wait to be written`);

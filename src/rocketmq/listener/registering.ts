@@ -104,7 +104,7 @@ export function register(call: RemotingCall, outline: Outline): NowOrLater<Resul
         return remember(taking, checksum, NONE_LACKING, []);
       }
       return andThen(listener.claims.judge(reading.value.head), (claim) => {
-        if (isOfThatBroker(taking, claim)) noteSignOfLife(call, header);
+        if (provesLife(taking, claim)) noteSignOfLife(call, header);
         return claim.ok ? commitAndRemember(taking, checksum, request.body.length) : claim;
       });
     });
@@ -122,7 +122,7 @@ function noteSignOfLife({ listener, channel }: RemotingCall, header: Registratio
 }
 
 /** A refused registration proves nothing about the broker that it names, unless it is merely out of date. */
-function isOfThatBroker({ listener, reading: { head, topicCount } }: Taking, claim: Result<null>): boolean {
+function provesLife({ listener, reading: { head, topicCount } }: Taking, claim: Result<null>): boolean {
   const judged = claim.ok ? registrationStanding(listener.nodeApi.state(), head, topicCount) : claim;
   return judged.ok || judged.refusal.code === 'staleRegistration';
 }

@@ -5,7 +5,13 @@
 import assert from 'node:assert/strict';
 import { afterEach, test } from 'node:test';
 import type { ServerReport } from '../../../src/core/detection/evidence.ts';
-import { epoch, lineage, nodeName, replicaId } from '../../../src/core/primitives/identifiers.ts';
+import {
+  epoch,
+  lineage,
+  nodeName,
+  parseGroupKey,
+  replicaId,
+} from '../../../src/core/primitives/identifiers.ts';
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
 import { tailFailureStep } from '../../../src/core/primitives/stored-details.ts';
 import { forkAtRestore } from '../../../src/core/promotion/unreplicated-writes.ts';
@@ -99,6 +105,25 @@ test('a copy that is cut short, older than the server, or on a removed node does
     tier.save({ ...TAIL, ...change });
     assert.match(await tier.shown(), /orders-1 holds 2 KiB .* not saved/);
     assert.equal((await tier.pollux(RESYNC)).exit, 1);
+  }
+});
+
+test('a copy is gone after 64 newer ones that were saved before the upgrade to 0.6.0 was finished', async () => {
+  for (const [level, expected] of [
+    [10, /no longer keeps the file/],
+    [11, /node-b has saved a copy/],
+  ] as const) {
+    const tier = await recovered(fencedAt(3_048n));
+    const { store } = tier.node;
+    store.featureLevel = level;
+    tier.save(TAIL);
+    const [saved] = store.history.filter(({ tail }) => tail !== null);
+    assert.ok(saved !== undefined);
+    const ofOtherGroup = { ...saved, group: parseGroupKey('main/other') };
+    store.history = [...store.history, ...Array.from({ length: 63 }, () => ofOtherGroup)];
+    assert.match(await tier.shown(), /node-b has saved a copy/);
+    store.history = [...store.history, ofOtherGroup];
+    assert.match(await tier.shown(), expected);
   }
 });
 

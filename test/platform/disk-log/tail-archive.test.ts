@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { createHash, randomBytes } from 'node:crypto';
 import {
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -87,6 +88,23 @@ test('beyond the bounds the oldest go, the newest never', async (t) => {
   await keep(6, 200);
   assert.deepEqual(names(), ['main~orders~6~orders-1.resp']);
   assert.equal(readdirSync(join(dataDirectory, 'tails')).length, 2, 'descriptions go with their tails');
+});
+
+test('a restarted node evicts its former files, and one that cannot be deleted costs no new tail', async (t) => {
+  const dataDirectory = directoryFor(t);
+  const open = () => openTailArchive({ dataDirectory, node, bounds: { tails: 2, bytes: 100 } }, () => 0);
+  const pathOf = (number: number, extension: string): string =>
+    join(dataDirectory, `tails/main~orders~${number}~orders-1.${extension}`);
+  for (const number of [3, 2]) await open().keep(note(number, 1), Buffer.from('x'));
+  for (const number of [2, 3]) utimesSync(pathOf(number, 'resp'), number, number);
+  rmSync(pathOf(3, 'json'));
+  mkdirSync(pathOf(3, 'json'));
+  const archive = open();
+  const kept = () => [2, 3, 4, 5].filter((number) => existsSync(pathOf(number, 'resp')));
+  await archive.keep(note(4, 1), Buffer.from('x'));
+  assert.deepEqual(kept(), [3, 4]);
+  await archive.keep(note(5, 1), Buffer.from('x'));
+  assert.deepEqual(kept(), [3, 4, 5]);
 });
 
 test('large tails are written whole, and one that cannot be written holds up none', async (t) => {

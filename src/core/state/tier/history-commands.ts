@@ -8,6 +8,7 @@ import { requireEpoch, requireGroup } from '../groups/group-changes.ts';
 import {
   historyCandidateSchema,
   keptTailSchema,
+  MORE_TAILS_LEVEL,
   type MutableMetadata,
   suspicionOutcomeSchema,
 } from '../state.ts';
@@ -155,6 +156,7 @@ function historyKeepTail(store: MutableMetadata, command: HistoryKeepTail): Resu
   changeRecord(store, record.id, (kept) => ({
     ...(hasRoom ? withStep(kept, step) : kept),
     tail: command.tail,
+    ...(store.featureLevel >= MORE_TAILS_LEVEL && { tailsKept: LIMITS.tailsKept }),
   }));
   return accepted(null);
 }
