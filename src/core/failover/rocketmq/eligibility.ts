@@ -3,7 +3,7 @@
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { stopOfBrokerSet } from '../../state/rocketmq/broker-set-queries.ts';
-import type { BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
+import type { BrokerSet, Floor } from '../../state/rocketmq/broker-set-state.ts';
 import type { ElectionChoice, ProbedBroker } from './choose-master.ts';
 import { followsRestart } from './master-role.ts';
 import { faultObjection, floorObjection, heardObjection } from './objections.ts';
@@ -52,8 +52,18 @@ export function eligibility(
 }
 
 /** What the search has found wrong with a broker, even if an operator overrules that. */
-export const objectionTo = (set: BrokerSet, { floor }: Search, broker: ProbedBroker): string | null =>
-  faultObjection(broker.fault) ?? floorObjection(set, floor, broker);
+export const objectionTo = (
+  set: BrokerSet,
+  { floor }: Pick<Search, 'floor'>,
+  broker: ProbedBroker,
+): string | null => faultObjection(broker.fault) ?? shortfallOf(set, floor, broker);
+
+/** A log that was still growing at its last heartbeat may have reached the floor since, so no loss is claimed for it. */
+function shortfallOf(set: BrokerSet, floor: Floor | null, broker: ProbedBroker): string | null {
+  const objection = floorObjection(set, floor, broker);
+  if (objection === null || floor === null || broker.byHeartbeat?.grows !== true) return objection;
+  return `it may lack acknowledged messages: its log was still growing at offset ${broker.maxOffset}, and the master had confirmed ${floor.offset}`;
+}
 
 /** Adds to each candidate's line in the history what is wrong with that broker. */
 export function withObjections(set: BrokerSet, search: Search, choice: ElectionChoice): ElectionChoice {

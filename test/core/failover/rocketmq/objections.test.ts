@@ -1,6 +1,7 @@
 /** Brokers that report a fault, or whose logs end below the floor, and what the history says about them. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { objectionTo } from '../../../../src/core/failover/rocketmq/eligibility.ts';
 import { lossStepOf } from '../../../../src/core/primitives/stored-details.ts';
 import { drillBegin } from '../../state/ledger.ts';
 import { CLUSTER, NAME } from './broker-signs.ts';
@@ -34,6 +35,22 @@ function leaveMasterAlone(world: BrokerTier): void {
   for (const id of [2, 3]) world.broker(id).follows = null;
   world.until(() => world.set.syncStateSet.length === 1, 'alone');
 }
+
+test('a member whose log was still growing at its last heartbeat is not said to lack messages', () => {
+  const { set } = runningSet(PLUG_IN);
+  const floor = { masterEpoch: 1, offset: 234n, logEpoch: 1 };
+  const member = { id: 2, site: null, priority: 0, epoch: 1, maxOffset: 227n };
+  const objection = (grows: boolean): string | null => {
+    const byHeartbeat = { why: 'it did not answer', ageMs: 2_600, grows };
+    return objectionTo(
+      set,
+      { floor },
+      { ...member, actsAsMaster: false, serves: true, fault: null, byHeartbeat },
+    );
+  };
+  assert.match(objection(true) ?? '', /^it may lack acknowledged messages/);
+  assert.match(objection(false) ?? '', /^it lacks at least 7 bytes/);
+});
 
 test('a member that reports a fault to the probe is passed over, before any heartbeat has named the fault', () => {
   const world = runningSet(PLUG_IN);
