@@ -4,7 +4,7 @@
  * discards the tail when it follows the new master.
  *
  * First one transaction disarms the server: it disconnects slaves and clients, and refuses writes. The tail then
- * cannot grow, so delaying the fence loses nothing. There is one attempt per process, and the leader fences the
+ * cannot grow, so delaying the fence loses nothing. There is one attempt per failover, and the leader fences the
  * server next whether or not the tail could be read.
  */
 

@@ -10,7 +10,7 @@ import type { Context } from '../../leader/context.ts';
 import type { ControlDone } from '../../leader/control-dispatcher.ts';
 import { statePerReplica } from '../../leader/feature-state.ts';
 import type { GroupRun } from '../../leader/group-run.ts';
-import type { Incarnation, ReplicaId } from '../../primitives/identifiers.ts';
+import type { Epoch, Incarnation, ReplicaId } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { tailFailureStep } from '../../primitives/stored-details.ts';
 import { forkAtRestore, type StreamFork } from '../../promotion/unreplicated-writes.ts';
@@ -20,8 +20,11 @@ import { addStep } from './detection/records.ts';
 
 const CAVEAT = 'extra bytes do not prove that writes were lost: pings and expiries also advance the offset';
 
-/** For each old master, the run id of the process whose unreplicated writes pollux has already tried to save. */
-const tailsTriedOf = statePerReplica<Incarnation>();
+/**
+ * For each old master, the last attempt to save its unreplicated writes: the process's run id, and the epoch that
+ * replaced it. The same process may become the master again, and then be replaced with new writes.
+ */
+const tailsTriedOf = statePerReplica<{ readonly incarnation: Incarnation; readonly epoch: Epoch }>();
 
 /**
  * The epoch that replaced this process as the master. Null unless the process still acts as a master, and its offset is
@@ -56,7 +59,9 @@ export function keepsTail(
   const report = context.freshReport(group, replica, now);
   if (group.kind !== 'redis' || report === null) return false;
   const epochRecord = cutOffBy(group, replica, report) ?? cutOffByRestore(group, replica, report);
-  if (epochRecord === null || tailsTriedOf(run).get(replica) === report.incarnation) return false;
+  if (epochRecord === null) return false;
+  const tried = tailsTriedOf(run).get(replica);
+  if (tried?.incarnation === report.incarnation && tried.epoch === epochRecord.epoch) return false;
   const { incarnation: expectedIncarnation, lineage } = report;
   const action = {
     kind: 'keepTail',
@@ -88,7 +93,7 @@ export function onTailControlDone(
   now: Instant,
 ): void {
   if (action.kind !== 'keepTail') return;
-  tailsTriedOf(run).set(ref.replica, action.expectedIncarnation);
+  tailsTriedOf(run).set(ref.replica, { incarnation: action.expectedIncarnation, epoch: action.epoch });
   const record = findMove(context.state(), group.key, action.epoch);
   if (outcome.kind === 'tailKept') {
     const { tail } = outcome;

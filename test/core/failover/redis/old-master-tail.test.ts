@@ -5,21 +5,27 @@ import { PLACES } from '../../node/loop-harness.ts';
 import { adoptedGroup, type GroupTier, KEY } from './adopted-group.ts';
 import { A2, B1, M } from './fake-servers.ts';
 
-/** The master writes what no slave has, falls silent, and answers again as a master when another one reigns. */
-function returned(prepare: (tier: GroupTier) => void = () => undefined): GroupTier {
-  const tier = adoptedGroup();
+type Prepare = (tier: GroupTier) => void;
+
+/** The master writes what no slave has, falls silent, and answers again as a master when `epoch` has begun. */
+function replaceAndReturn(tier: GroupTier, epoch: number, prepare?: Prepare): void {
   for (const id of [A2, B1]) tier.servers.of(id).lags = true;
   tier.servers.write();
   tier.servers.of(M).state = 'hung';
-  tier.until(() => tier.phase() === 'active 2', 'a new epoch', 4_000);
+  tier.until(() => tier.phase() === `active ${epoch}`, 'a new epoch', 4_000);
   for (const id of [A2, B1]) tier.servers.of(id).lags = false;
   tier.tier.run(500);
-  prepare(tier);
+  prepare?.(tier);
   tier.servers.of(M).state = 'up';
   tier.settled(
-    2,
+    epoch,
     [A2, B1, M].filter((id) => id !== tier.group.master),
   );
+}
+
+function returned(prepare?: Prepare): GroupTier {
+  const tier = adoptedGroup();
+  replaceAndReturn(tier, 2, prepare);
   return tier;
 }
 
@@ -55,6 +61,19 @@ test('a tail that cannot be kept is not waited for, and the record says why', ()
   );
   assert.equal(tier.servers.done.filter((line) => line === 'm keepTail').length, 0);
   assert.match(findingsOf(tier).join(), /^notSaved: The writes of m .* not saved: backlogTooShort: gone\.$/);
+});
+
+test('a process that is replaced as the master a second time has its writes saved again', () => {
+  const tier = returned();
+  tier.ask({ type: 'switchover', group: KEY, to: M, planOnly: false, by: 'eve' });
+  tier.settled(3, [A2, B1]);
+  tier.tier.run(tier.group.cooldownMs);
+  replaceAndReturn(tier, 4);
+  const saved = tier.state.history.filter(({ tail }) => tail?.replica === M);
+  assert.deepEqual(
+    saved.map(({ epoch }) => epoch),
+    [2, 4],
+  );
 });
 
 test('a master that came back as another process has no tail to ask for', () => {
