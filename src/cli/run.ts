@@ -19,6 +19,7 @@ import type { AnyCommand, Register } from './register.ts';
 import { devCommand, gatewayCommand, serveCommand } from './serve-command.ts';
 import type { CliIo } from './terminal.ts';
 import { confirmOn, forScreen, oneLine, paintFor, progressOn } from './terminal.ts';
+import { refuseUnknownSubcommands } from './unknown-subcommands.ts';
 
 const DEFAULT_TIMEOUT_MS = 15_000;
 
@@ -44,6 +45,7 @@ export async function runCli(
   addOfflineCommands(program, [...extraCommands, completionCommand(end)]);
   // Without the word `help`, a mistyped `pollux applications` has to stay an unknown command.
   if (argv.includes('help')) addAudiencePages(program);
+  refuseUnknownSubcommands(program);
   try {
     await program.parseAsync([...argv], { from: 'user' });
   } catch (error) {

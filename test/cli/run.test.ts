@@ -122,6 +122,14 @@ describe('help', () => {
   });
 });
 
+describe('a mistyped subcommand', () => {
+  it('is named, also where its command runs by itself', async () => {
+    const { exit, stderr } = await runLine(['tier', 'upgrade', 'finsh']);
+    assert.equal(exit, 2);
+    assert.match(stderr, /unknown command 'finsh'. 'upgrade' has these subcommands: finish/);
+  });
+});
+
 describe('--version', () => {
   it('is one line, or one JSON value', async () => {
     assert.deepEqual(await runLine(['--version']), { exit: 0, stdout: '1.2.3\n', stderr: '' });
