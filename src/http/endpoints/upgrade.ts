@@ -36,8 +36,18 @@ function afterFinish(state: MetadataState): string {
   );
 }
 
+/** A node with an older release is refused in the handshake, so it looks like a stopped node with its last known release. */
+function noteOnAbsent(members: readonly MemberRelease[]): string {
+  const away = members.filter(({ connected }) => !connected).map(({ node }) => node);
+  if (away.length === 0) return '';
+  return (
+    ` The node that was asked has no connection to ${away.join(', ')}, and cannot tell which release runs there now. ` +
+    'A release with a lower feature level cannot join the tier.'
+  );
+}
+
 function nextStepOf(state: MetadataState, finished: boolean, members: readonly MemberRelease[]): string {
-  if (finished) return afterFinish(state);
+  if (finished) return `${afterFinish(state)}${noteOnAbsent(members)}`;
   const raise = planRaise(members);
   if (!raise.ok) return raise.refusal.message;
   return startsTrimming(state) ? `${FINISH} ${TRIMMING}` : FINISH;

@@ -45,6 +45,7 @@ describe('/v1/upgrade', () => {
     const { featureLevel, finished, nextStep } = await ask(ENDPOINTS.upgrade, '/v1/upgrade');
     assert.deepEqual([featureLevel, finished], [FEATURE_LEVEL, true]);
     assert.match(nextStep, /still hold the former passwords: orders-a-1 .*pollux group switchover/);
+    assert.match(nextStep, /no connection to node-b, node-w, and cannot tell which release runs there now/);
   });
 
   for (const { level, query, expected } of [
