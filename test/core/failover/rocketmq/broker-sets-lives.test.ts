@@ -36,11 +36,22 @@ function losesNothing(world: BrokerTier): void {
   assert.ok(!world.state.brokerSetHistory.some(({ unsafe }) => unsafe), 'an election has claimed a loss');
 }
 
+type Members = BrokerTier['state']['brokerSetHistory'][number]['candidates'];
+
+/**
+ * A stock slave of 5.5 keeps the epoch of a tail that it has truncated. Each later handshake truncates its log to that
+ * epoch's start again, so such a member can really lack confirmed messages.
+ */
+function withNewestEpoch(members: Members): Members {
+  const newest = Math.max(...members.map(({ epoch }) => epoch ?? 0));
+  return members.filter(({ epoch }) => epoch === newest);
+}
+
 /** With sound disks, every member holds all that was confirmed. A floor that says otherwise can block a failover. */
-function refusesNoMember(world: BrokerTier): void {
+function refusesNoMember(world: BrokerTier, judged = (members: Members): Members => members): void {
   const members = world.state.brokerSetHistory
     .filter(({ reason }) => reason === 'masterLost' || reason === 'masterBack')
-    .flatMap(({ candidates }) => candidates);
+    .flatMap(({ candidates }) => judged(candidates));
   assert.deepEqual(
     members.filter(({ detail }) => detail.startsWith('it lacks at least')),
     [],
@@ -119,7 +130,7 @@ test('releases before 5.4 lose nothing either, also where only the nodes drop si
 test('stock brokers of 5.5 lose messages, but no member ever differs from its master', (t) => {
   const judge = (world: BrokerTier): void => {
     assert.deepEqual(world.divergedMembers(), [], world.describe());
-    refusesNoMember(world);
+    refusesNoMember(world, withNewestEpoch);
   };
   assert.ok(
     runLives(t, { count: cases(600, 18), begin: (seed) => worldOf(STOCK, seed), judge }).livesWithLoss > 0,
