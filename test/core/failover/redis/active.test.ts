@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { lineage } from '../../../../src/core/primitives/identifiers.ts';
-import { addRequest, adoptedGroup, GroupTier, KEY } from './adopted-group.ts';
+import { addRequest, adoptedGroup, GroupTier, KEY, NODES } from './adopted-group.ts';
 import { A2, B1, M } from './fake-servers.ts';
 
 describe('supervise active', () => {
@@ -85,6 +85,28 @@ describe('supervise active', () => {
     tier.servers.of(B1).state = 'up';
     tier.tier.run(1_000);
     assert.equal(versionOf(tier)?.version, version);
+  });
+
+  test('a member that a cut has hidden together with its master is waited for when the cut heals', () => {
+    const tier = adoptedGroup();
+    const [master, slave] = [tier.servers.of(M), tier.servers.of(A2)];
+    const version = (): number | undefined => tier.group.syncSets.at(-1)?.version;
+    const before = version();
+    const writeFor = (ms: number): void => {
+      for (let passedMs = 0; passedMs < ms; passedMs += 100) {
+        tier.servers.write();
+        tier.tier.run(100);
+      }
+    };
+    for (const server of [master, slave]) for (const node of NODES) server.unreachableFrom.add(node);
+    writeFor(300);
+    master.seemsGone = true;
+    writeFor(3_000);
+    master.unreachableFrom.clear();
+    writeFor(1_000);
+    assert.deepEqual([tier.phase(), version()], ['active 1', before]);
+    writeFor(2_000);
+    assert.notEqual(version(), before, 'a member that stays silent is removed all the same');
   });
 
   test('the old master is fenced before it may attach, and the history says what it had beyond the cut', () => {

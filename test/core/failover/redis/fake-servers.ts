@@ -58,6 +58,8 @@ export type FakeServer = {
   readonly noWayTo: Set<string>;
   /** Nodes that do not reach it. */
   readonly unreachableFrom: Set<NodeName>;
+  /** Whether those nodes have checked its host, and got no answer from that either. */
+  seemsGone?: boolean;
   /** What it answers to an action of that kind, instead of doing it. */
   readonly answers: Map<string, ControlOutcome>;
   keys: bigint;
@@ -205,7 +207,8 @@ export class FakeServers {
     const server = this.#servers.get(address);
     this.#replicate();
     if (server === undefined || server.state === 'down') return { kind: 'refused', error: 'ECONNREFUSED' };
-    if (server.state === 'hung' || server.unreachableFrom.has(node)) return { kind: 'silent', waitedMs: 100 };
+    if (server.state === 'hung' || server.unreachableFrom.has(node))
+      return { kind: 'silent', waitedMs: 100, ...(server.seemsGone === true && { host: 'gone' }) };
     return { kind: 'answered', answerMs: 1, report: this.report(server) };
   };
 
