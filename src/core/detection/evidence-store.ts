@@ -55,6 +55,7 @@ const nothingSeen = (newest: ReplicaEvidence['newest']): Draft => ({
   host: null,
   resumedAtMs: null,
   returnedAtMs: null,
+  lostAtMs: null,
   unable: null,
   flow: null,
   offsetSinceMs: null,
@@ -148,8 +149,11 @@ function absorbAnswer(draft: Draft, outcome: Answer, fresh: boolean, atMs: numbe
     absorbReport(draft, outcome, atMs);
   const smoothedMs = draft.answerMs ?? outcome.answerMs;
   draft.answerMs = smoothedMs + (outcome.answerMs - smoothedMs) * SMOOTHING;
+  if (draft.host === 'gone') {
+    draft.lostAtMs = draft.heardAtMs;
+    draft.returnedAtMs = atMs;
+  }
   draft.heardAtMs = later(draft.heardAtMs, atMs);
-  if (draft.host === 'gone') draft.returnedAtMs = atMs;
   draft.host = null;
   draft.unable = inabilityAfter(draft.unable, outcome, atMs);
   if (fresh) return;

@@ -316,6 +316,8 @@ export type ReplicaEvidence = {
   readonly resumedAtMs: number | null;
   /** When the server last resumed answering after its host had been found gone. */
   readonly returnedAtMs: number | null;
+  /** The last sign of life before the outage that ended at `returnedAtMs`. */
+  readonly lostAtMs: number | null;
   readonly unable: Inability | null;
   /** Null if this observer samples the offset too rarely to tell. */
   readonly flow: OffsetTrend | null;

@@ -22,7 +22,7 @@ import type { BrokerGroup } from '../../state/state.ts';
 import { proposeDriftNotes } from './alignment/drift.ts';
 import { proposeCheckpoint } from './checkpoints.ts';
 import type { ServerConfirmations } from './detection/confirmation.ts';
-import { hasProcessEnded, isSlaveDead, removeAfterMs } from './detection/dead-slave.ts';
+import { absentSinceMs, hasProcessEnded, isSlaveDead, removeAfterMs } from './detection/dead-slave.ts';
 import { progressOf, recordProgress } from './detection/progress.ts';
 import { addStep, noteFencedReturn, recordOfFailover } from './detection/records.ts';
 import { masterIncarnation, reachableReads, recordFloor, suspectMaster } from './detection/suspicion.ts';
@@ -203,15 +203,6 @@ function asToldToFollow(run: GroupRun, id: ReplicaId, report: ServerReport, now:
   };
 }
 
-/**
- * A cut that hid the master from this node has probably hidden a silent slave too, and the master may be the first to
- * answer when it heals. So the absence of such a slave counts only from then.
- */
-function hiddenUntilMs(context: Context, group: BrokerGroup, report: ServerReport | null): number {
-  if (report !== null || group.master === null) return 0;
-  return context.evidenceStore.of({ group: group.key, replica: group.master })?.returnedAtMs ?? 0;
-}
-
 function awayForMs(
   context: Context,
   group: BrokerGroup,
@@ -231,7 +222,8 @@ function awayForMs(
   // At a slow pace, the link may have come up since the last answer.
   const untilMs = evidence?.reportAtMs === Infinity ? evidence.newest.atMs : now.monotonicMs;
   // A link that reports `up` but delivers nothing counts as lost since its last byte.
-  const linkedMs = Math.max(silence?.sinceMs ?? seenLinkedMs, hiddenUntilMs(context, group, report));
+  const lostMs = silence?.sinceMs ?? seenLinkedMs;
+  const linkedMs = report === null ? absentSinceMs(context, group, lostMs) : lostMs;
   // At least 1, because 0 means that the replica is linked now.
   return Math.max(1, context.lateness.elapsed(Math.max(linkedMs, run.phaseSinceMs, watchingMs), untilMs));
 }

@@ -109,6 +109,22 @@ describe('supervise active', () => {
     assert.notEqual(version(), before, 'a member that stays silent is removed all the same');
   });
 
+  test('a silent member is removed although the path to its master keeps flapping', () => {
+    const tier = adoptedGroup();
+    const master = tier.servers.of(M);
+    const before = versionOf(tier)?.version;
+    master.seemsGone = true;
+    tier.servers.of(A2).state = 'hung';
+    for (let flap = 0; flap < 5; flap += 1) {
+      master.unreachableFrom.add(tier.leader);
+      tier.tier.run(300);
+      master.unreachableFrom.clear();
+      tier.tier.run(700);
+    }
+    assert.equal(tier.phase(), 'active 1');
+    assert.notEqual(versionOf(tier)?.version, before);
+  });
+
   test('the old master is fenced before it may attach, and the history says what it had beyond the cut', () => {
     const tier = adoptedGroup();
     for (const id of [A2, B1]) tier.servers.of(id).lags = true;

@@ -36,6 +36,17 @@ const evidenceOfMaster = (context: Context, group: BrokerGroup): ReplicaEvidence
   evidenceOf(context, group, must(group.master, 'an active group has a master'));
 
 /**
+ * From when the absence of a silent slave counts, if it was last seen linked at `linkedMs`. A cut that hid the master from
+ * this node has probably hidden that slave too, and the master may be the first to answer when it heals. So the absence
+ * counts from the master's return, unless the slave was overdue before that cut began. That bounds the wait under a flapping path.
+ */
+export function absentSinceMs(context: Context, group: BrokerGroup, linkedMs: number): number {
+  const master = evidenceOfMaster(context, group);
+  const wasOverdue = (master?.lostAtMs ?? 0) - linkedMs >= removeAfterMs(group);
+  return wasOverdue ? linkedMs : Math.max(linkedMs, master?.returnedAtMs ?? 0);
+}
+
+/**
  * Whether the slave's process has ended: the probe's connection was closed, and a new one was refused. A firewall in
  * front of this node would look the same, so for a member the master's count of connected slaves must have dropped too.
  */
