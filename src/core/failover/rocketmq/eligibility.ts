@@ -60,8 +60,8 @@ export const objectionTo = (
 
 /** A log that was still growing at its last heartbeat may have reached the floor since, so no loss is claimed for it. */
 function shortfallOf(set: BrokerSet, floor: Floor | null, broker: ProbedBroker): string | null {
-  const objection = floorObjection(set, floor, broker);
-  if (objection === null || floor === null || broker.byHeartbeat?.grows !== true) return objection;
+  if (floor === null || broker.maxOffset >= floor.offset || broker.byHeartbeat?.grows !== true)
+    return floorObjection(set, floor, broker);
   return `it may lack acknowledged messages: its log was still growing at offset ${broker.maxOffset}, and the master had confirmed ${floor.offset}`;
 }
 
