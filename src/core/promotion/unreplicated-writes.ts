@@ -77,7 +77,7 @@ const writesIn = ({ writes, perhapsExpiries }: KeptTail): number => writes + per
 const savedWallMs = ({ steps }: HistoryRecord): number =>
   steps.findLast(({ step }) => step === TAIL_KEPT)?.wallMs ?? 0;
 
-/** Whether the file is lost, because its node has left the tier, or has made room for newer files. */
+/** Whether the file counts as lost, because its node has left the tier, or may have made room for newer files. */
 function isFileGone({ members, history }: MetadataState, move: HistoryRecord, tail: KeptTail): boolean {
   const sinceThen = history
     .filter((record) => record.tail?.node === tail.node && savedWallMs(record) >= savedWallMs(move))
@@ -95,8 +95,12 @@ function failureOf(state: MetadataState, move: HistoryRecord | null): TailFailur
   if (tail === null) return failure;
   const { replica } = tail;
   if (!tail.complete) return { replica, why: `only the first ${sizeText(tail.bytes)} fit into the file` };
-  if (writesIn(tail) > 0 && isFileGone(state, move, tail))
-    return { replica, why: `${tail.node} had saved them, but no longer keeps the file` };
+  if (writesIn(tail) > 0 && isFileGone(state, move, tail)) {
+    const fate = state.members.has(tail.node)
+      ? 'may have deleted the file for newer ones'
+      : 'has left the tier';
+    return { replica, why: `${tail.node} had saved them, but ${fate}` };
+  }
   return failure?.replica === replica ? null : failure;
 }
 

@@ -81,7 +81,7 @@ const describe = (note: TailNote, sha256: string, keptWallMs: number): string =>
 /** The size of each archive file by its name, oldest first. */
 type Sizes = Map<string, number>;
 
-/** Reads the sizes in slices, to leave room for the Raft log in the thread pool. A node does that once. */
+/** Reads the sizes in slices, to leave room for the Raft log in the thread pool. */
 async function readSizes(directory: string): Promise<Sizes> {
   const files: { name: string; size: number; mtimeMs: number }[] = [];
   const names = (await readdir(directory)).filter((name) => name.endsWith('.resp'));
@@ -145,7 +145,8 @@ export function openTailArchive(
   const bounds = options.bounds ?? { tails: LIMITS.tailsKept, bytes: LIMITS.tailBytesKept };
   const queue: Waiting[] = [];
   let isWriting = false;
-  let sizes: Sizes | undefined;
+  /** Undefined until the folder is listed. A failed write may leave a file behind, so the folder is then listed again. */
+  let knownSizes: Sizes | undefined;
 
   /** A failure rejects only this tail, so that the others of its batch are still saved. */
   const writeFiles = async (tail: Waiting) => {
@@ -155,6 +156,7 @@ export function openTailArchive(
       await writeSynced(`${path}.json`, Buffer.from(describe(tail.note, sha256, nowWallMs())));
       return [{ ...tail, sha256 }];
     } catch (error) {
+      knownSizes = undefined;
       tail.reject(error);
       return [];
     }
@@ -162,7 +164,8 @@ export function openTailArchive(
 
   const writeBatch = async (batch: readonly Waiting[]): Promise<void> => {
     await mkdir(directory, { recursive: true, mode: 0o700 });
-    sizes ??= await readSizes(directory);
+    knownSizes ??= await readSizes(directory);
+    const sizes = knownSizes;
     const written = (await Promise.all(batch.map(writeFiles))).flat();
     await syncDirectoryAside(directory);
     await syncDirectoryAside(options.dataDirectory);
@@ -179,6 +182,7 @@ export function openTailArchive(
     while (queue.length > 0) {
       const batch = takeBatch(queue);
       await writeBatch(batch).catch((error: unknown) => {
+        knownSizes = undefined;
         for (const { reject } of batch) reject(error);
       });
     }

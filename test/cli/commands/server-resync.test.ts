@@ -110,7 +110,7 @@ test('a copy that is cut short, older than the server, or on a removed node does
 
 test('a copy is gone after 64 newer ones that were saved before the upgrade to 0.6.0 was finished', async () => {
   for (const [level, expected] of [
-    [10, /no longer keeps the file/],
+    [10, /may have deleted the file/],
     [11, /node-b has saved a copy/],
   ] as const) {
     const tier = await recovered(fencedAt(3_048n));

@@ -107,6 +107,17 @@ test('a restarted node evicts its former files, and one that cannot be deleted c
   assert.deepEqual(kept(), [3, 4, 5]);
 });
 
+test('the file of a tail whose description could not be written counts for the bounds', async (t) => {
+  const dataDirectory = directoryFor(t);
+  const archive = openTailArchive({ dataDirectory, node, bounds: { tails: 1, bytes: 100 } }, () => 0);
+  const stem = join(dataDirectory, 'tails/main~orders~2~orders-1');
+  mkdirSync(`${stem}.json.new`, { recursive: true });
+  await assert.rejects(archive.keep(note(2, 1), Buffer.from('x')));
+  assert.ok(existsSync(`${stem}.resp`));
+  await archive.keep(note(3, 1), Buffer.from('x'));
+  assert.ok(!existsSync(`${stem}.resp`));
+});
+
 test('large tails are written whole, and one that cannot be written holds up none', async (t) => {
   const dataDirectory = directoryFor(t);
   const archive = openTailArchive({ dataDirectory, node }, () => 0);
