@@ -114,7 +114,10 @@ async function keptOut(ground: RocketmqGround, findings: Findings): Promise<void
   const old = await forkLogs(ground, findings);
   await eventually('the alert brokerDiverged', async () => {
     const { body } = await polluxOf(ground).call('GET', `/v1/broker-sets/${SET}`);
-    return brokerSetDetailSchema.parse(body).alerts.some(({ name }) => name === 'brokerDiverged');
+    if (brokerSetDetailSchema.parse(body).alerts.some(({ name }) => name === 'brokerDiverged')) return true;
+    // A timeout shows the last error. The epoch files say whether RocketMQ could see the fork by itself.
+    const files = ground.brokers.map((broker) => `${broker.name} has ${epochsOf(ground, broker).join(' ')}`);
+    throw new Error(`${files.join(', ')}; the set is ${JSON.stringify(body)}`);
   });
   const { loss, tailBytes = '0' } = await lastElection(ground);
   findings.figure('tail', tailBytes, 'bytes');
