@@ -23,6 +23,10 @@ final class FencingReplicasManager extends ReplicasManager {
 
   @Override
   public synchronized void changeToSlave(String masterAddress, int masterEpoch, Long masterBrokerId) {
+    // A broker that could reach no controller at its start opens its port before it has its id. RocketMQ would note the epoch,
+    // fail for lack of the id, and then ignore every further notice of that epoch, so the broker would never replicate.
+    if (getBrokerControllerId() == null)
+      throw new IllegalStateException("pollux: this broker takes no role until it has registered at a controller.");
     if (masterEpoch > getMasterEpoch()) replication.stepDown();
     super.changeToSlave(masterAddress, masterEpoch, masterBrokerId);
   }

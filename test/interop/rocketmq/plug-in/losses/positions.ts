@@ -10,6 +10,7 @@ import {
   commitOneWay,
   createTopic,
   extentOf,
+  notifyRole,
   pullAt,
   queryOffset,
   registerAgain,
@@ -195,6 +196,9 @@ async function withoutRole(stage: Stage): Promise<void> {
     answer.code === RESPONSE.systemError && answer.remark?.includes('has no role') === true,
     `a replaced master without a role answers a pull with ${answer.code}: ${answer.remark}`,
   );
+  // When the cut heals, the nodes' notice can arrive before the broker's next attempt to register.
+  await notifyRole(first, await ground.state(SET));
+  await stage.repair();
 }
 
 export const UNCONFIRMED_GROUP: StagedRow = {
@@ -226,7 +230,7 @@ export const POSITIONS: readonly StagedRow[] = [
   },
   {
     name: 'pull-without-role',
-    what: 'a restarted broker serves no consumer from its old store before it has a role',
+    what: 'a restarted broker serves no consumer from its old store before it has a role, and rejoins after an early notice of that role',
     run: withoutRole,
   },
 ];

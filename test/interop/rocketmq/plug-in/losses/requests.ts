@@ -6,11 +6,12 @@ import { z } from 'zod';
 import { readExtents, readOffsets } from '../../../../../src/brokers/rocketmq/requests.ts';
 import { must } from '../../../../../src/core/primitives/assert.ts';
 import type { Result } from '../../../../../src/core/primitives/refusal.ts';
-import { ADMIN_REQUEST, RESPONSE } from '../../../../../src/rocketmq/wire/codes.ts';
+import { ADMIN_REQUEST, REQUEST, RESPONSE } from '../../../../../src/rocketmq/wire/codes.ts';
 import type { RemotingCommand } from '../../../../../src/rocketmq/wire/remoting-command.ts';
 import { eventually } from '../../../../support/eventually.ts';
 import { type Asked, bodyOf, remotingClient } from '../../../../support/remoting-client.ts';
 import { BROKER_PORT, type Broker, connectToBroker } from '../../broker.ts';
+import type { SetState } from '../../ground.ts';
 
 const PULL_MESSAGE = 11;
 const QUERY_CONSUMER_OFFSET = 14;
@@ -205,6 +206,14 @@ export async function queryOffset(broker: Broker, topic: string): Promise<Remoti
   const fields = { consumerGroup: topic, topic, queueId: 0 };
   const [answer] = await askAll(broker, QUERY_CONSUMER_OFFSET, [{ fields }]);
   return must(answer, 'each request has an answer');
+}
+
+/** Names the set's master to a broker, as the nodes do after an election. The broker may refuse. */
+export async function notifyRole(broker: Broker, { master, masterEpoch, inSync }: SetState): Promise<void> {
+  const { id, address } = must(master, 'the set has a master');
+  const fields = { masterAddress: address, masterBrokerId: id, masterEpoch, syncStateSetEpoch: 0 };
+  const body = Buffer.from(JSON.stringify({ syncStateSet: inSync, syncStateSetEpoch: 0 }));
+  await askAll(broker, REQUEST.notifyBrokerRoleChanged, [{ fields, body }]);
 }
 
 /** The offsets of the first message and of the next one in a topic's first queue. */
