@@ -36,9 +36,10 @@ const evidenceOfMaster = (context: Context, group: BrokerGroup): ReplicaEvidence
   evidenceOf(context, group, must(group.master, 'an active group has a master'));
 
 /**
- * From when the absence of a silent slave counts, if it was last seen linked at `linkedMs`. A cut that hid the master from
- * this node has probably hidden that slave too, and the master may be the first to answer when it heals. So the absence
- * counts from the master's return, unless the slave was overdue before that cut began. That bounds the wait under a flapping path.
+ * The start of a silent slave's absence. The slave was last seen linked at `linkedMs`. A cut that hid the master from this
+ * node has probably hidden the slave too, and the master may be the first to answer when the cut heals. So the absence
+ * counts from the master's return. A slave that was overdue before the cut began gets no such extension, because a
+ * flapping path would otherwise keep a dead slave in the sync set.
  */
 export function absentSinceMs(context: Context, group: BrokerGroup, linkedMs: number): number {
   const master = evidenceOfMaster(context, group);
