@@ -128,6 +128,14 @@ describe('a mistyped subcommand', () => {
     assert.equal(exit, 2);
     assert.match(stderr, /unknown command 'finsh'. 'upgrade' has these subcommands: finish/);
   });
+
+  it('is named, also where its command has a default subcommand', async () => {
+    const { exit, stderr } = await runLine(['lane', 'lsit']);
+    assert.equal(exit, 2);
+    assert.match(stderr, /unknown command 'lsit'. 'lane' has these subcommands: list/);
+    const surplus = await runLine(['lane', 'list', 'blue']);
+    assert.match(surplus.stderr, /too many arguments for 'list'/);
+  });
 });
 
 describe('--version', () => {
