@@ -42,6 +42,10 @@ const CHECKS = {
     what: 'a slave trusts no offset that its master lacks',
   },
   queues: { file: 'store/QueueOutline.java', what: 'a stale queue differs, and an expired one does not' },
+  checkpoints: {
+    file: 'replication/CheckpointKeys.java',
+    what: 'two POP fetches never share a key, and an acknowledgement keeps the key of its fetch',
+  },
   fault: { file: 'replication/OwnFault.java', what: 'a broker still reports its fault after a restart' },
 } as const;
 
@@ -92,6 +96,11 @@ const BUGS: Readonly<Record<string, SourceBug>> = {
   },
   'queues with equal ends are equal': { check: 'queues', from: 'one == other || ', to: 'true || ' },
   'a queue may lack its first entries': { check: 'queues', from: '!lacksEarlierEntry', to: 'true' },
+  'a fetch is known by the same ambiguous key': {
+    check: 'checkpoints',
+    from: 'String.join(" ", parts)',
+    to: 'String.join("", parts)',
+  },
   'a restart clears a fault': { check: 'fault', from: '!Files.exists(file)', to: 'file != null' },
   "a deleted topic's offset is trusted": {
     check: 'progress',

@@ -3,6 +3,7 @@ import { long } from '../../../support/long.ts';
 import type { GroundPlanner } from '../ground.ts';
 import { resolveBroker } from '../jars.ts';
 import { testRows } from '../row-tests.ts';
+import { SHARED_CHECKPOINT_KEY } from './losses/checkpoint-keys.ts';
 import { DAMAGED_MASTER, FAULTY_SLAVE, ON_THREE_BROKERS, RETURNING_SLAVE } from './losses/comparisons.ts';
 import { EPOCH_FILES, LOST_EPOCHS } from './losses/epoch-files.ts';
 import { FULL_DISKS, TIMERS_ON_FULL_DISK } from './losses/full-disk.ts';
@@ -18,6 +19,7 @@ import {
   STORED_DURING_POP,
   UNCONFIRMED_RETRIES,
 } from './losses/redeliveries.ts';
+import { refusedRedeliveries } from './losses/refused-writes.ts';
 import { QUICK_REDELIVERY, rowsOn, setPlan } from './losses/stage.ts';
 import {
   OFFSET_OF_DELETED_TOPIC,
@@ -67,6 +69,7 @@ const ALWAYS_RUN = [
   TRUNCATED_TAIL,
   PROMOTED_IN_PADDING,
   STORED_DURING_POP,
+  SHARED_CHECKPOINT_KEY,
   UNCONFIRMED_GROUP,
   REPLACED_IN_PADDING,
   LOST_EPOCHS,
@@ -81,6 +84,8 @@ testRows(
       RECREATED_TOPIC,
       OFFSET_OF_DELETED_TOPIC,
       UNCOPIED_TOPICS,
+      SHARED_CHECKPOINT_KEY,
+      refusedRedeliveries('newest'),
     ]),
     ...rowsOn(quietPair, [
       TRUNCATED_TAIL,
@@ -97,6 +102,7 @@ testRows(
       STORED_DURING_POP,
       FAILED_REDELIVERY,
       RESET_OF_DELETED_TOPIC,
+      refusedRedeliveries('oldest'),
     ]),
     ...rowsOn(pairWithIdleSuccessor, [
       OVERDUE_TIMER,

@@ -87,18 +87,19 @@ public final class Installation implements BrokerAttachedPlugin {
     }
     broker.getReplicasManager().shutdown();
     PrivateFields.setReplicasManager(broker, new FencingReplicasManager(broker, replication, this::interceptRequests));
-    if (Requirements.dropsPopMessages()) PrivateFields.setEscapeBridge(broker, new ReviveBridge(broker));
 
     DiskRoom diskRoom = new DiskRoom(store, replication, clientSends);
+    Redeliveries redeliveries = new Redeliveries(broker, gate, diskRoom);
+    PrivateFields.setEscapeBridge(broker, new RedeliveryBridge(broker, redeliveries));
+    ReviveService.installIn(broker);
+
     List<PutMessageHook> putHooks = store.getPutMessageHookList();
     putHooks.add(0, new TransactionCheckAbort(gate));
-    putHooks.add(1, new Redeliveries(broker, gate, diskRoom));
+    putHooks.add(1, redeliveries);
     putHooks.add(topicDeletion);
     putHooks.add(clientSends);
     putHooks.add(diskRoom);
     putHooks.add(gate);
-    // With brokerId=0 in its file, the broker would otherwise revive POP messages before it has a role.
-    broker.getAckMessageProcessor().setPopReviveServiceStatus(false);
 
     List<RPCHook> requestHooks = ((NettyRemotingClient) broker.getBrokerOuterAPI().getRemotingClient()).getRPCHook();
     link = new ControllerLink(broker, replication, requestHooks);

@@ -1,17 +1,22 @@
 package pollux.rocketmq.replication;
 
+import java.util.EnumSet;
+import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Function;
+import java.util.function.Supplier;
 import org.apache.rocketmq.broker.BrokerController;
 import org.apache.rocketmq.common.message.MessageExt;
 import org.apache.rocketmq.store.MessageStore;
 import org.apache.rocketmq.store.PutMessageResult;
+import org.apache.rocketmq.store.PutMessageStatus;
 import org.apache.rocketmq.store.hook.PutMessageHook;
 
 /**
  * Holds back the threads that deliver delayed messages, timer messages and unacknowledged POP messages while a master cannot
- * store them, as when its disk is full. Those threads give a message up for good if the store refuses it a few times. Up to
- * 5.3.1, one refusal is enough for a delayed message.
+ * store them, as when its disk is full or it cannot create the next file of its log. Those threads give a message up for good if
+ * the store refuses it a few times. Up to 5.3.1, one refusal is enough for a delayed message.
  */
 final class Redeliveries implements PutMessageHook {
   private static final String REVIVE_THREADS = "PopReviveService_";
@@ -19,6 +24,9 @@ final class Redeliveries implements PutMessageHook {
   private static final String DELAY_THREADS = "ScheduleMessageTimerThread_";
   private static final String STOPS = "pollux: the broker stops before it could store a redelivery.";
   private static final long POLL_MS = 100;
+  /** These refusals depend on the store's state, and not on the message, so the same write can succeed later. */
+  private static final Set<PutMessageStatus> TRANSIENT_REFUSALS = EnumSet.of(
+      PutMessageStatus.CREATE_MAPPED_FILE_FAILED, PutMessageStatus.OS_PAGE_CACHE_BUSY, PutMessageStatus.SERVICE_NOT_AVAILABLE);
 
   private final BrokerController broker;
   private final WriteGate gate;
@@ -47,17 +55,50 @@ final class Redeliveries implements PutMessageHook {
   /** A master that has stepped down lets the store refuse, because it replaces its progress with its successor's. */
   @Override
   public PutMessageResult executeBeforePutMessage(MessageExt message) {
-    while (!isStopping && isHeld(message)) LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(POLL_MS));
-    if (!isStopping) return null;
-    // A stopping broker shuts its store down before its scheduler. The scheduler skips a message after an Exception, but not after an Error.
-    if (isDelayThread()) throw new Error(STOPS);
-    // After an exception, the other two kinds of thread leave the message for the broker's next start.
-    if (isHeld(message)) throw new IllegalStateException(STOPS);
+    while (!isStopping && isHeld(message)) pause();
+    // A stopping broker shuts its store down before its scheduler, so every delayed message would be refused.
+    if (isStopping && (isDelayThread() || isHeld(message))) leaveForNextStart();
     return null;
   }
 
+  /**
+   * Covers the refusals that {@link #executeBeforePutMessage} cannot foresee. Only the broker's stop or the end of its epoch limits
+   * the attempts, because giving up would lose the message. Any other thread's write is made once.
+   *
+   * @param resultOf the store's result in what the write has returned, or null if the store has not decided yet
+   */
+  <T> T repeatWhileRefused(Supplier<T> write, Function<T, PutMessageResult> resultOf) {
+    for (boolean isFirst = true; ; isFirst = false) {
+      T outcome = write.get();
+      PutMessageResult result = resultOf.apply(outcome);
+      if (result == null || !TRANSIENT_REFUSALS.contains(result.getPutMessageStatus()) || !mustStore()) return outcome;
+      gate.leave();
+      if (isStopping) leaveForNextStart();
+      if (isFirst) {
+        Installation.LOG.warn("pollux: the store has refused a message that is due, with {}. The thread {} repeats the write.",
+            result.getPutMessageStatus(), Thread.currentThread().getName());
+      }
+      pause();
+    }
+  }
+
+  private static void pause() {
+    LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(POLL_MS));
+  }
+
+  /** The scheduler skips a delayed message after an Exception, but not after an Error. The other two kinds of thread skip nothing. */
+  private static void leaveForNextStart() {
+    if (isDelayThread()) throw new Error(STOPS);
+    throw new IllegalStateException(STOPS);
+  }
+
+  /** Whether this broker is the master, and the current thread is one that gives refused messages up. */
+  private boolean mustStore() {
+    return gate.isOpen() && (isRedelivery() || isDelayThread());
+  }
+
   private boolean isHeld(MessageExt message) {
-    if (!gate.isOpen() || !(isRedelivery() || isDelayThread())) return false;
+    if (!mustStore()) return false;
     MessageStore store = broker.getMessageStore();
     return !store.getRunningFlags().isWriteable() || store.isOSPageCacheBusy() || diskRoom.wouldLose(message);
   }

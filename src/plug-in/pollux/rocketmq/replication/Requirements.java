@@ -19,7 +19,7 @@ final class Requirements {
   private static final Pattern FAULTY_RELEASES = Pattern.compile("5\\.3\\.[23]");
   /** A re-elected master goes on sending its former epoch on the connections that it has. */
   private static final Pattern RELEASES_WITH_STALE_EPOCH = Pattern.compile("5\\.[1-3]\\.\\d+");
-  /** They need the {@link ReviveBridge}. */
+  /** They drop a POP message that was stored after its fetch began; see {@link RedeliveryBridge}. */
   private static final Pattern RELEASES_THAT_DROP_POP_MESSAGES = Pattern.compile("5\\.[12]\\.\\d+");
 
   private Requirements() {}

@@ -37,6 +37,7 @@ public final class Checks {
       }
       case "progress" -> progress();
       case "queues" -> Outlines.check();
+      case "checkpoints" -> checkpoints();
       case "fault" -> fault(Path.of(parameters[1]));
       default -> throw new IllegalArgumentException(parameters[0]);
     }
@@ -135,6 +136,30 @@ public final class Checks {
     }
     OffsetCopier.distrustOthers(own, Map.of(revivals, Set.of(1), "orders@billing", Set.of(1)));
     expect(Map.of(transactions, Map.of(), revivals, Map.of(1, 5L), "orders@billing", Map.of(0, 0L, 1, 5L)), own);
+  }
+
+  /** All four fetches have the same key in RocketMQ, or get it when their time is changed. */
+  private static void checkpoints() {
+    CheckpointKeys keys = new CheckpointKeys();
+    expect(popRecord("g", 1, 110, 500), keys.separate(popRecord("g", 1, 110, 500)));
+    expect(popRecord("g", 11, 10, 501), keys.separate(popRecord("g", 11, 10, 500)));
+    expect(popRecord("g1", 1, 10, 502), keys.separate(popRecord("g1", 1, 10, 500)));
+    expect(popRecord("g", 1, 110, 503), keys.separate(popRecord("g", 1, 110, 501)));
+
+    // An acknowledgement has to find the checkpoint of its own fetch.
+    expect(popRecord("g", 11, 10, 501), keys.separate(popRecord("g", 11, 10, 500)));
+    expect(popRecord("g", 1, 110, 500), keys.separate(popRecord("g", 1, 110, 500)));
+
+    String foreign = popRecord("g", 11, 10, 500).replace("500", "soon");
+    expect(foreign, keys.separate(foreign));
+    expect("{}", keys.separate("{}"));
+
+    keys.beginScan();
+    expect(popRecord("g", 11, 10, 500), keys.separate(popRecord("g", 11, 10, 500)));
+  }
+
+  private static String popRecord(String group, int queue, long offset, long timeMs) {
+    return "{\"c\":\"%s\",\"d\":[0,1],\"it\":6000,\"pt\":%d,\"q\":%d,\"so\":%d,\"t\":\"orders\"}".formatted(group, timeMs, queue, offset);
   }
 
   private static void fault(Path store) {

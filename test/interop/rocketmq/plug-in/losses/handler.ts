@@ -73,6 +73,13 @@ export class Handler {
     return eventually('the batch arrives', () => this.hasAll(batch), limitMs).catch(() => false);
   }
 
+  /** Like `awaitAll`, for several batches. */
+  awaitEach(batches: readonly Batch[]): Promise<boolean> {
+    return eventually('the batches arrive', () => batches.every((batch) => this.hasAll(batch))).catch(
+      () => false,
+    );
+  }
+
   /** Sends one more message, and waits until the handler has it. Any earlier message that it lacks then was skipped. */
   async readToEnd(master: Broker): Promise<void> {
     const last = { topic: this.#topic, name: 'last', count: 1 };
@@ -90,6 +97,13 @@ export class Handler {
       this.hasAll(batch),
       `never handled: ${batch.count - handled} of ${batch.count} ${what}`,
     );
+  }
+
+  /** Like `expectAll`, for more batches than would fit into the row's figures. */
+  expectEach(batches: readonly Batch[], what: string): void {
+    const sent = batches.reduce((sum, { count }) => sum + count, 0);
+    const handled = batches.reduce((sum, batch) => sum + this.countOf(batch), 0);
+    this.#findings.expect(handled === sent, `never handled: ${sent - handled} of ${sent} ${what}`);
   }
 
   expectNone(batch: Batch, what: string): void {

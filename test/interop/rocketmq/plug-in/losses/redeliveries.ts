@@ -21,11 +21,11 @@ import { SET, SLAVE_TIMEOUT_MS, type Stage, type StagedRow } from './stage.ts';
 import { hasStoredOffset, readOffsetsFile, storedTimerProgressMs } from './store-files.ts';
 
 /** Long enough for a failover before the first master redelivers anything. */
-const INVISIBLE_MS = 6_000;
+export const INVISIBLE_MS = 6_000;
 const NEVER_VISIBLE_MS = 3_600_000;
 /** RocketMQ discards a transaction after 15 checks, which begin 6 s after its send and follow each other every second here. */
 const LONGEST_BLOCK_MS = 25_000;
-const REVIVE = { topic: `rmq_sys_REVIVE_LOG_${CLUSTER}`, group: 'CID_RMQ_SYS_REVIVE_GROUP' } as const;
+export const REVIVE = { topic: `rmq_sys_REVIVE_LOG_${CLUSTER}`, group: 'CID_RMQ_SYS_REVIVE_GROUP' } as const;
 const HALF = { topic: 'RMQ_SYS_TRANS_HALF_TOPIC', group: 'CID_RMQ_SYS_TRANS' } as const;
 /** With the first value, a broker's scan of POP checkpoints times out before it has read one. The second is the default. */
 export const REVIVE_SCAN_MS = { never: -1, usual: 10_000 } as const;
@@ -265,12 +265,8 @@ async function delaysAtStop(stage: Stage): Promise<void> {
   await stage.repair();
 
   const handler = await stage.startHandler({ topic });
-  const countMissing = (): number => batches.filter((batch) => !handler.hasAll(batch)).length;
-  await eventually('all delayed messages arrive', () => countMissing() === 0).catch(() => false);
-  stage.findings.expect(
-    countMissing() === 0,
-    `never handled: ${countMissing()} of ${batches.length} delayed messages, some of which fell due while their master stopped`,
-  );
+  await handler.awaitEach(batches);
+  handler.expectEach(batches, 'delayed messages, some of which fell due while their master stopped');
 }
 
 export const DELAYS_AT_STOP: StagedRow = {

@@ -127,9 +127,15 @@ const popOf = ({ topic, count }: Batch, queueId: number, invisibleTime: number):
   return { fields: { ...queue, maxMsgNums, invisibleTime, pollTime: 0, bornTime: Date.now() } };
 };
 
-/** Fetches whatever the topic's queues have, and acknowledges nothing. The group has the topic's name. */
-export async function popAllQueues(master: Broker, batch: Batch, invisibleTime: number): Promise<void> {
-  await askAll(master, POP_MESSAGE, [popOf(batch, ALL_QUEUES, invisibleTime)]);
+/**
+ * Fetches whatever the topic's queues have, and acknowledges nothing. The group has the topic's name.
+ * Returns the queues from which the request has got messages.
+ */
+export async function popAllQueues(master: Broker, batch: Batch, invisibleTime: number): Promise<number[]> {
+  const [answer] = await askAll(master, POP_MESSAGE, [popOf(batch, ALL_QUEUES, invisibleTime)]);
+  // Each fetch is listed as `IS_RETRY QUEUE OFFSET`.
+  const fetches = answer?.fields.get('startOffsetInfo')?.match(/\d+ \d+ \d+/g) ?? [];
+  return fetches.map((fetch) => Number(fetch.split(' ')[1]));
 }
 
 /** Fetches the batch as a POP consumer does that dies before it acknowledges anything. The group has the topic's name. */
@@ -216,19 +222,20 @@ export async function notifyRole(broker: Broker, { master, masterEpoch, inSync }
   await askAll(broker, REQUEST.notifyBrokerRoleChanged, [{ fields, body }]);
 }
 
-/** The offsets of the first message and of the next one in a topic's first queue. */
+/** The offsets of the first message and of the next one in a topic's queue. */
 export async function extentOf(
   broker: Broker,
   topic: string,
+  queue = 0,
 ): Promise<{ minOffset: number; maxOffset: number }> {
   const extents = await connectToBroker(broker.address, (connection) => readExtents(connection, topic));
-  return valueFrom(broker, extents).get(0) ?? { minOffset: 0, maxOffset: 0 };
+  return valueFrom(broker, extents).get(queue) ?? { minOffset: 0, maxOffset: 0 };
 }
 
-export async function awaitQueueEnd(broker: Broker, topic: string, end: number): Promise<void> {
+export async function awaitQueueEnd(broker: Broker, topic: string, end: number, queue = 0): Promise<void> {
   await eventually(
-    `${broker.name} has ${end} messages in the queue of ${topic}`,
-    async () => (await extentOf(broker, topic)).maxOffset >= end,
+    `${broker.name} has ${end} messages in the queue ${queue} of ${topic}`,
+    async () => (await extentOf(broker, topic, queue)).maxOffset >= end,
   );
 }
 

@@ -24,11 +24,13 @@ export const SET = 'set-a';
 export const LOG_FILE_BYTES = 1_048_576;
 /** The master reports a missing slave before the client's own timeout of 3 s. */
 export const SLAVE_TIMEOUT_MS = 2_000;
+/** The brokers' last level of delay. Consumers' retries use the earlier ones. */
+export const LONG_DELAY = { level: 7, seconds: 5 } as const;
 
 const SET_SETTINGS: Settings = {
   mappedFileSizeCommitLog: LOG_FILE_BYTES,
   slaveTimeout: SLAVE_TIMEOUT_MS,
-  messageDelayLevel: '1s 1s 1s 1s 1s 1s',
+  messageDelayLevel: `1s 1s 1s 1s 1s 1s ${LONG_DELAY.seconds}s`,
 };
 
 /** What POP consumers and open transactions need to be served within seconds. */

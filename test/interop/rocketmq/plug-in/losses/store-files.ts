@@ -1,14 +1,17 @@
 /** A broker's files. A running broker maps them into its memory, so it sees a change at once. */
 import {
   closeSync,
+  mkdirSync,
   openSync,
   readdirSync,
   readFileSync,
+  rmdirSync,
   utimesSync,
   writeFileSync,
   writeSync,
 } from 'node:fs';
-import { basename, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
+import { must } from '../../../../../src/core/primitives/assert.ts';
 import type { Broker } from '../../broker.ts';
 import type { Batch } from './requests.ts';
 
@@ -51,6 +54,20 @@ export function leaveHole(broker: Broker, text: string, logEnd: number): void {
 export function shortenQueue(broker: Broker, topic: string, from: number, to: number): void {
   const file = join(broker.storeDirectory, 'consumequeue', topic, '0', FIRST_FILE);
   overwrite(file, to * QUEUE_ENTRY_BYTES, Buffer.alloc((from - to) * QUEUE_ENTRY_BYTES));
+}
+
+/**
+ * Keeps the broker from creating another file of its log, as a lack of inodes or of file descriptors would. A folder takes the
+ * file's name. The broker has always created one file ahead. Returns the function that ends the fault.
+ */
+export function blockNextLogFile(broker: Broker, fileBytes: number): () => void {
+  const last = must(logFilesOf(broker).sort().at(-1), 'a log has a file');
+  const next = join(
+    dirname(last),
+    String(Number(basename(last)) + fileBytes).padStart(FIRST_FILE.length, '0'),
+  );
+  mkdirSync(next);
+  return () => rmdirSync(next);
 }
 
 /** RocketMQ judges a file's age by the time of its last change. It never deletes the last file. */
