@@ -26,7 +26,7 @@ final class FencingReplicasManager extends ReplicasManager {
     // A broker that could reach no controller at its start opens its port before it has its id. RocketMQ would note the epoch,
     // fail for lack of the id, and then ignore every further notice of that epoch, so the broker would never replicate.
     if (getBrokerControllerId() == null)
-      throw new IllegalStateException("pollux: this broker takes no role until it has registered at a controller.");
+      throw new IllegalStateException("pollux: this broker takes no role until it has its id.");
     if (masterEpoch > getMasterEpoch()) replication.stepDown();
     super.changeToSlave(masterAddress, masterEpoch, masterBrokerId);
   }

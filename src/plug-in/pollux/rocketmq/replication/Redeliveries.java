@@ -1,13 +1,15 @@
 package pollux.rocketmq.replication;
 
 import java.util.EnumSet;
+import java.util.HashMap;
 import java.util.Set;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.locks.LockSupport;
 import java.util.function.Function;
-import java.util.function.Supplier;
 import org.apache.rocketmq.broker.BrokerController;
+import org.apache.rocketmq.common.message.MessageAccessor;
 import org.apache.rocketmq.common.message.MessageExt;
+import org.apache.rocketmq.common.message.MessageExtBrokerInner;
 import org.apache.rocketmq.store.MessageStore;
 import org.apache.rocketmq.store.PutMessageResult;
 import org.apache.rocketmq.store.PutMessageStatus;
@@ -67,9 +69,13 @@ final class Redeliveries implements PutMessageHook {
    *
    * @param resultOf the store's result in what the write has returned, or null if the store has not decided yet
    */
-  <T> T repeatWhileRefused(Supplier<T> write, Function<T, PutMessageResult> resultOf) {
+  <T> T repeatWhileRefused(MessageExtBrokerInner message, Function<MessageExtBrokerInner, T> write, Function<T, PutMessageResult> resultOf) {
+    if (!mustStore()) return write.apply(message);
+    // The store changes a message before it refuses it. For example, it replaces a delayed message's topic with the scheduler's,
+    // and a second attempt would take that for the message's destination.
+    MessageExtBrokerInner unchanged = copyOf(message);
     for (boolean isFirst = true; ; isFirst = false) {
-      T outcome = write.get();
+      T outcome = write.apply(isFirst ? message : copyOf(unchanged));
       PutMessageResult result = resultOf.apply(outcome);
       if (result == null || !TRANSIENT_REFUSALS.contains(result.getPutMessageStatus()) || !mustStore()) return outcome;
       gate.leave();
@@ -82,11 +88,29 @@ final class Redeliveries implements PutMessageHook {
     }
   }
 
+  /** Copies the fields that the broker's services fill in. The store sets the others. */
+  private static MessageExtBrokerInner copyOf(MessageExtBrokerInner message) {
+    MessageExtBrokerInner copy = new MessageExtBrokerInner();
+    copy.setTopic(message.getTopic());
+    copy.setQueueId(message.getQueueId());
+    copy.setBody(message.getBody());
+    copy.setFlag(message.getFlag());
+    copy.setSysFlag(message.getSysFlag());
+    copy.setTagsCode(message.getTagsCode());
+    copy.setBornTimestamp(message.getBornTimestamp());
+    copy.setBornHost(message.getBornHost());
+    copy.setStoreHost(message.getStoreHost());
+    copy.setReconsumeTimes(message.getReconsumeTimes());
+    copy.setPropertiesString(message.getPropertiesString());
+    if (message.getProperties() != null) MessageAccessor.setProperties(copy, new HashMap<>(message.getProperties()));
+    return copy;
+  }
+
   private static void pause() {
     LockSupport.parkNanos(TimeUnit.MILLISECONDS.toNanos(POLL_MS));
   }
 
-  /** The scheduler skips a delayed message after an Exception, but not after an Error. The other two kinds of thread skip nothing. */
+  /** After an Exception, the scheduler skips its message, and the other two kinds of thread do not. So the scheduler gets an Error. */
   private static void leaveForNextStart() {
     if (isDelayThread()) throw new Error(STOPS);
     throw new IllegalStateException(STOPS);

@@ -13,8 +13,8 @@ import org.apache.rocketmq.store.PutMessageResult;
 
 /**
  * The broker's services store delayed messages, timer messages and unacknowledged POP messages through its escape bridge. This
- * bridge has {@link Redeliveries} repeat those writes. The revive service also reads its messages here. Up to 5.2, it gives a
- * message up in two cases, which this bridge prevents.
+ * bridge has {@link Redeliveries} repeat those writes. The revive service also reads its messages here. Up to 5.2, that
+ * service gives a message up in two cases, which this bridge prevents.
  */
 final class RedeliveryBridge extends EscapeBridge {
   private final Redeliveries redeliveries;
@@ -30,20 +30,20 @@ final class RedeliveryBridge extends EscapeBridge {
   /** Stores a timer message. */
   @Override
   public PutMessageResult putMessage(MessageExtBrokerInner message) {
-    return redeliveries.repeatWhileRefused(() -> super.putMessage(message), result -> result);
+    return redeliveries.repeatWhileRefused(message, super::putMessage, result -> result);
   }
 
   /** Stores a delayed message. The store completes a refused write before it returns. */
   @Override
   public CompletableFuture<PutMessageResult> asyncPutMessage(MessageExtBrokerInner message) {
     return redeliveries.repeatWhileRefused(
-        () -> super.asyncPutMessage(message), result -> result.isCompletedExceptionally() ? null : result.getNow(null));
+        message, super::asyncPutMessage, result -> result.isCompletedExceptionally() ? null : result.getNow(null));
   }
 
   /** Stores the redelivery of a POP message. */
   @Override
   public PutMessageResult putMessageToSpecificQueue(MessageExtBrokerInner message) {
-    return redeliveries.repeatWhileRefused(() -> super.putMessageToSpecificQueue(message), result -> result);
+    return redeliveries.repeatWhileRefused(message, super::putMessageToSpecificQueue, result -> result);
   }
 
   /** After a failed redelivery, 5.1.4 stores a new checkpoint without the broker's name. It would then look for the message elsewhere. */

@@ -26,7 +26,8 @@ async function fillLog(master: Broker): Promise<void> {
 
 async function refuseRedeliveries(stage: Stage): Promise<void> {
   const { first: master } = stage;
-  const fetched = { topic: 'refused-pop', name: 'fetched', count: 3 };
+  // The redelivery of a delayed message is delayed again, so the store changes its topic before it refuses it.
+  const fetched = { topic: 'refused-pop', name: 'fetched', count: 3, delayLevel: 1 };
   await stage.createTopic(fetched.topic);
   await stage.createTopic('refused-timers');
   // The checkpoint itself is a timer. The revive service is held back until that timer has fired, and the fault has begun.

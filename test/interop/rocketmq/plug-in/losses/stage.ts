@@ -24,7 +24,7 @@ export const SET = 'set-a';
 export const LOG_FILE_BYTES = 1_048_576;
 /** The master reports a missing slave before the client's own timeout of 3 s. */
 export const SLAVE_TIMEOUT_MS = 2_000;
-/** The brokers' last level of delay. Consumers' retries use the earlier ones. */
+/** The brokers' last level of delay. A message's first four retries use earlier ones. */
 export const LONG_DELAY = { level: 7, seconds: 5 } as const;
 
 const SET_SETTINGS: Settings = {
