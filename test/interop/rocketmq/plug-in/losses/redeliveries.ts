@@ -1,7 +1,7 @@
 /** Messages that reach their handler only if the broker stores them a second time: as a retry, a redelivery or a commit. */
 import { eventually } from '../../../../support/eventually.ts';
 import type { Cut } from '../../../../support/sites.ts';
-import { BROKER_PORT } from '../../broker.ts';
+import { BROKER_PORT, type Broker } from '../../broker.ts';
 import { CLUSTER } from '../../ground.ts';
 import type { Handler } from './handler.ts';
 import {
@@ -11,6 +11,7 @@ import {
   changeSetting,
   createTopic,
   delayProgress,
+  extentOf,
   popAllQueues,
   popAndDie,
   send,
@@ -25,7 +26,7 @@ export const INVISIBLE_MS = 6_000;
 const NEVER_VISIBLE_MS = 3_600_000;
 /** RocketMQ discards a transaction after 15 checks, which begin 6 s after its send and follow each other every second here. */
 const LONGEST_BLOCK_MS = 25_000;
-export const REVIVE = { topic: `rmq_sys_REVIVE_LOG_${CLUSTER}`, group: 'CID_RMQ_SYS_REVIVE_GROUP' } as const;
+const REVIVE = { topic: `rmq_sys_REVIVE_LOG_${CLUSTER}`, group: 'CID_RMQ_SYS_REVIVE_GROUP' } as const;
 const HALF = { topic: 'RMQ_SYS_TRANS_HALF_TOPIC', group: 'CID_RMQ_SYS_TRANS' } as const;
 /** With the first value, a broker's scan of POP checkpoints times out before it has read one. The second is the default. */
 export const REVIVE_SCAN_MS = { never: -1, usual: 10_000 } as const;
@@ -38,6 +39,19 @@ async function loseWithPopConsumer(stage: Stage, batch: Batch): Promise<void> {
   await send(stage.first, batch);
   await popAndDie(stage.first, batch, INVISIBLE_MS);
   await awaitOffset(stage.second, batch.topic, batch.topic, batch.count);
+}
+
+/**
+ * Fetches the batch, and returns once the timer of its checkpoint has fired at the master. The master redelivers the batch only
+ * after the returned function was called.
+ */
+export async function holdRedelivery(master: Broker, batch: Batch): Promise<() => Promise<void>> {
+  await changeSetting(master, 'reviveScanTime', REVIVE_SCAN_MS.never);
+  const { maxOffset: earlierRecords } = await extentOf(master, REVIVE.topic);
+  await send(master, batch);
+  await popAndDie(master, batch, INVISIBLE_MS);
+  await awaitQueueEnd(master, REVIVE.topic, earlierRecords + 1);
+  return () => changeSetting(master, 'reviveScanTime', REVIVE_SCAN_MS.usual);
 }
 
 async function expectCommitted(stage: Stage, handler: Handler, open: Batch): Promise<void> {

@@ -2,8 +2,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from '../../../../support/eventually.ts';
 import type { Broker } from '../../broker.ts';
-import { INVISIBLE_MS, REVIVE, REVIVE_SCAN_MS } from './redeliveries.ts';
-import { awaitQueueEnd, changeSetting, extentOf, popAndDie, send } from './requests.ts';
+import { holdRedelivery } from './redeliveries.ts';
+import { extentOf, send } from './requests.ts';
 import { LOG_FILE_BYTES, LONG_DELAY, SET, type Stage, type StagedRow } from './stage.ts';
 import { blockNextLogFile } from './store-files.ts';
 
@@ -30,12 +30,7 @@ async function refuseRedeliveries(stage: Stage): Promise<void> {
   const fetched = { topic: 'refused-pop', name: 'fetched', count: 3, delayLevel: 1 };
   await stage.createTopic(fetched.topic);
   await stage.createTopic('refused-timers');
-  // The checkpoint itself is a timer. The revive service is held back until that timer has fired, and the fault has begun.
-  await changeSetting(master, 'reviveScanTime', REVIVE_SCAN_MS.never);
-  const { maxOffset: earlierRecords } = await extentOf(master, REVIVE.topic);
-  await send(master, fetched);
-  await popAndDie(master, fetched, INVISIBLE_MS);
-  await awaitQueueEnd(master, REVIVE.topic, earlierRecords + 1);
+  const releaseRedelivery = await holdRedelivery(master, fetched);
 
   const timers = { topic: 'refused-timers', name: 'timers', count: 3, dueMs: Date.now() + TIMER_MS };
   const delayed = { topic: timers.topic, name: 'delayed', count: 3, delayLevel: LONG_DELAY.level };
@@ -49,7 +44,7 @@ async function refuseRedeliveries(stage: Stage): Promise<void> {
       delivered === 0,
       'messages fell due before the fault began, so the row has shown nothing',
     );
-    await changeSetting(master, 'reviveScanTime', REVIVE_SCAN_MS.usual);
+    await releaseRedelivery();
     await sleep(FAULT_MS);
   } finally {
     endFault();
