@@ -26,7 +26,6 @@ import { checkClosedTopics } from './closed-topics.ts';
 import { approvalsNeeded, checkGrantable, grantsNeeded } from './consents.ts';
 import { grantWarnings } from './grant-checks.ts';
 import { batchesOf } from './log-entries.ts';
-import { longNameWarnings } from './long-names.ts';
 import { isChange, planApplication } from './plan.ts';
 import type { ApplicationPlan, ApplyStep, Planning } from './steps.ts';
 import { DryRun, type PlanBaseline } from './trial.ts';
@@ -186,7 +185,7 @@ export async function checkedPlan(
     steps,
     changes: steps.filter(isChange).map(({ change }) => change),
     consents: [...grants, ...approvals.value],
-    warnings: [...grantWarnings(state, cluster, body), ...ofSettings, ...longNameWarnings(state, commands)],
+    warnings: [...grantWarnings(state, cluster, body), ...ofSettings],
     approvedGrants: remainingApprovedGrants(state, cluster, body),
   });
 }

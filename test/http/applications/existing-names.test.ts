@@ -141,16 +141,6 @@ test("a group's first topic on Kafka needs an operator if Kafka has one of the g
   await succeeded(pay.apply(reading('refunds', 'cards')));
 });
 
-test("a plan warns of names whose retry topic can keep RocketMQ's brokers from starting", async () => {
-  const { shop } = await open();
-  const planOf = (group: number, topic: number) =>
-    succeeded(shop.apply(onRocketmq('shop', 'g'.repeat(group), 't'.repeat(topic)), '--plan'));
-  assert.doesNotMatch(await planOf(60, 59), /fail to start/);
-  assert.match(await planOf(60, 60), /more than 119 characters together/);
-  assert.doesNotMatch(await planOf(120, 1), /more than 120 characters/);
-  assert.match(await planOf(121, 1), /more than 120 characters/);
-});
-
 test('an existing retry topic needs an operator, unless the group has been reading that topic', async () => {
   const { node, shop, brokersHaveGroup } = await open();
   await succeeded(shop.apply(onRocketmq('shop', 'GID', 'ledger_cards', [])));

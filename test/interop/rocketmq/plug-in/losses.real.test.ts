@@ -7,7 +7,7 @@ import { SHARED_CHECKPOINT_KEY } from './losses/checkpoint-keys.ts';
 import { DAMAGED_MASTER, FAULTY_SLAVE, ON_THREE_BROKERS, RETURNING_SLAVE } from './losses/comparisons.ts';
 import { EPOCH_FILES, LOST_EPOCHS } from './losses/epoch-files.ts';
 import { FULL_DISKS, TIMERS_ON_FULL_DISK } from './losses/full-disk.ts';
-import { LONG_RETRY_TOPIC } from './losses/long-names.ts';
+import { LONG_RETRY_TOPICS } from './losses/long-names.ts';
 import { POSITIONS, PROMPT_EXPIRY, UNCONFIRMED_GROUP } from './losses/positions.ts';
 import {
   BLOCKED_SUCCESSOR,
@@ -87,7 +87,7 @@ testRows(
       UNCOPIED_TOPICS,
       SHARED_CHECKPOINT_KEY,
       refusedRedeliveries('newest'),
-      LONG_RETRY_TOPIC,
+      ...LONG_RETRY_TOPICS,
     ]),
     ...rowsOn(quietPair, [
       TRUNCATED_TAIL,

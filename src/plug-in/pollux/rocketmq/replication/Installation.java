@@ -1,5 +1,6 @@
 package pollux.rocketmq.replication;
 
+import java.io.IOException;
 import java.nio.file.Paths;
 import java.util.List;
 import java.util.Map;
@@ -17,6 +18,7 @@ import org.apache.rocketmq.store.hook.PutMessageHook;
 import org.apache.rocketmq.store.plugin.MessageStorePluginContext;
 import pollux.rocketmq.store.BrokerStore;
 import pollux.rocketmq.store.LogTail;
+import pollux.rocketmq.store.LongTopics;
 
 /**
  * Puts the classes of this package into a starting broker, and starts and stops them with it.
@@ -70,12 +72,24 @@ public final class Installation implements BrokerAttachedPlugin {
       Requirements.checkSettings(broker, plugIn);
       // The file may call this broker the master. Its timer store would then take up timers before it may deliver them.
       broker.getMessageStoreConfig().setBrokerRole(BrokerRole.SLAVE);
+      prepareLog(broker);
       Installation installation = new Installation(broker, store);
       PrivateFields.setHaService(store.getCommitLog().getMessageStore(), installation.replication);
       broker.getBrokerAttachedPlugins().add(installation);
       return broker;
     } catch (LinkageError missing) {
       throw Requirements.unfitRelease(missing.getClass() == LinkageError.class ? missing.getMessage() : missing.toString());
+    }
+  }
+
+  private static void prepareLog(BrokerController broker) {
+    try {
+      if (LongTopics.confirmBeforeLoad(broker.getMessageStoreConfig())) {
+        LOG.info("pollux: the log ends with a message whose topic has a very long name, so the store is recovered up to that message.");
+      }
+    } catch (IOException failure) {
+      // The store reads the same files next, and decides whether the broker can start.
+      LOG.warn("pollux: the log could not be read before the store was loaded.", failure);
     }
   }
 

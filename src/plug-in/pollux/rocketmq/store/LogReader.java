@@ -22,7 +22,7 @@ public final class LogReader {
   static final long UNWRITTEN = -2;
   /** A message ends with its properties, or else with its topic and two zeros. So it hardly ever ends with this many zeros. */
   private static final int TELLTALE_ZEROS = 3;
-  private static final int HEADER_BYTES = 8;
+  static final int HEADER_BYTES = 8;
   private static final int NO_RECORD = -1;
 
   private final DefaultMessageStore store;
