@@ -9,28 +9,14 @@ import type { AdminConnection } from '../../rocketmq/client/admin-connection.ts'
 import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
 import { queueEntriesSchema } from '../../rocketmq/wire/messages/admin.ts';
 import type { Attempt } from '../probe-attempt.ts';
+import { sendRequest } from './send-request.ts';
 
 const probeBody = (wallMs: number): Buffer => Buffer.from(`pollux probe ${wallMs}`);
 
 /** Succeeds only with SEND_OK, and returns the message's offset in its queue. */
 export function sendProbe(master: AdminConnection, topic: string, wallMs: number): Promise<Result<number>> {
-  return master.readNumber('queueOffset', {
-    code: ADMIN_REQUEST.sendMessage,
-    // The header's short names: producer group, topic, default topic and its queues, queue, system flag, time, flag,
-    // properties. With WAIT, the broker answers once its slaves have the message, as it does for a producer.
-    fields: {
-      a: 'pollux-probe',
-      b: topic,
-      c: 'TBW102',
-      d: 1,
-      e: 0,
-      f: 0,
-      g: wallMs,
-      h: 0,
-      i: 'WAIT\x01true\x02',
-    },
-    body: probeBody(wallMs),
-  });
+  const probe = { producerGroup: 'pollux-probe', topic, queue: 0, bornWallMs: wallMs, properties: new Map() };
+  return master.readNumber('queueOffset', sendRequest({ ...probe, body: probeBody(wallMs) }));
 }
 
 /**

@@ -52,7 +52,7 @@ const FIELDS = {
   maxNum: 1,
   beginTimestamp: 0,
   endTimestamp: 1,
-  // The short names of a send, which `src/brokers/rocketmq/probe.ts` explains.
+  // The short names of a send, which `src/brokers/rocketmq/send-request.ts` explains.
   a: 'swept',
   b: 'swept',
   c: 'TBW102',

@@ -11,14 +11,10 @@ import {
 } from '../../../core/state/rocketmq/topic-queries.ts';
 import type { ResendOrder } from '../../../core/topics/messages/views.ts';
 import { ADMIN_REQUEST } from '../../../rocketmq/wire/codes.ts';
-import {
-  decodeStored,
-  encodeProperties,
-  type StoredMessage,
-  SYS_FLAGS,
-} from '../../../rocketmq/wire/messages/stored.ts';
+import { decodeStored, type StoredMessage, SYS_FLAGS } from '../../../rocketmq/wire/messages/stored.ts';
 import { RESENT_PROPERTY } from '../own-property.ts';
 import { readExtents, updateGroup, updateTopic } from '../requests.ts';
+import { sendRequest } from '../send-request.ts';
 import { idOf, readQueue } from '../stored-messages.ts';
 import { type AtSet, readingOf } from './at-set.ts';
 
@@ -118,25 +114,17 @@ export async function sendAgain(
   retryTopic: string,
 ): Promise<Result<unknown>> {
   const kept = [...message.properties].filter(([name]) => !NOT_RESENT.test(name));
-  const storeId = await broker.readText('msgId', /^[\dA-F]{32,56}$/, {
-    code: ADMIN_REQUEST.sendMessage,
-    // `../probe.ts` explains the one-letter field names. `j` counts the attempts so far.
-    fields: {
-      a: consumerGroup,
-      b: retryTopic,
-      c: 'TBW102',
-      d: 1,
-      e: 0,
-      f: message.sysFlag & (SYS_FLAGS.compressed | SYS_FLAGS.compressionType),
-      g: message.bornWallMs,
-      h: message.flag,
-      i: encodeProperties(
-        new Map([...kept, ['RETRY_TOPIC', place.topic], [RESENT_PROPERTY, 'true'], ['WAIT', 'true']]),
-      ),
-      j: 0,
-    },
+  const request = sendRequest({
+    producerGroup: consumerGroup,
+    topic: retryTopic,
+    queue: 0,
+    sysFlag: message.sysFlag & (SYS_FLAGS.compressed | SYS_FLAGS.compressionType),
+    bornWallMs: message.bornWallMs,
+    flag: message.flag,
+    properties: new Map([...kept, ['RETRY_TOPIC', place.topic], [RESENT_PROPERTY, 'true']]),
     body: message.body,
   });
+  const storeId = await broker.readText('msgId', /^[\dA-F]{32,56}$/, request);
   if (!storeId.ok) return storeId;
   // While a group holds locks on queues, RocketMQ 5 stores its retries as dead letters, and still answers with success.
   // So read the copy back to see where it went. The returned id ends with the copy's offset in the commit log.

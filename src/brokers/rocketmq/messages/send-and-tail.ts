@@ -4,8 +4,6 @@
  */
 import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
 import type { TopicPlace } from '../../../core/state/topic-view.ts';
-import { ADMIN_REQUEST } from '../../../rocketmq/wire/codes.ts';
-import { encodeProperties } from '../../../rocketmq/wire/messages/stored.ts';
 import type { BrokerHost } from '../../host.ts';
 import {
   type Batch,
@@ -17,6 +15,7 @@ import {
 } from '../../send-and-tail.ts';
 import { hashOf } from '../../streams/client/queue-choice.ts';
 import { readExtents } from '../requests.ts';
+import { sendRequest } from '../send-request.ts';
 import { contentOf, idOf, readQueue } from '../stored-messages.ts';
 import { type AtSet, atSet } from './at-set.ts';
 
@@ -41,22 +40,16 @@ export async function send(
   const { topic, group, queue } = chosen;
   return atSet(host, chosen, async ({ broker }) => {
     for (const { id, body } of messages) {
-      const all = new Map(
-        Object.entries({ ...properties, ...(key && { KEYS: key }), UNIQ_KEY: id, WAIT: 'true' }),
+      const sent = await broker.ask(
+        sendRequest({
+          producerGroup: 'pollux-send',
+          topic,
+          queue,
+          bornWallMs: Date.now(),
+          properties: new Map(Object.entries({ ...properties, ...(key && { KEYS: key }), UNIQ_KEY: id })),
+          body: Buffer.from(body),
+        }),
       );
-      // `../probe.ts` explains the one-letter field names.
-      const fields = {
-        a: 'pollux-send',
-        b: topic,
-        c: 'TBW102',
-        d: 1,
-        e: queue,
-        f: 0,
-        g: Date.now(),
-        h: 0,
-        i: encodeProperties(all),
-      };
-      const sent = await broker.ask({ code: ADMIN_REQUEST.sendMessage, fields, body: Buffer.from(body) });
       if (!sent.ok) return refuseUnconfirmed(sent.refusal.message);
     }
     return accepted({ group, queue });

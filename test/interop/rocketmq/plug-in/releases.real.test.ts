@@ -1,8 +1,10 @@
 /** The plug-in on each release of RocketMQ, under every kind of message; and the brokers in which it refuses to run. */
 import { z } from 'zod';
+import { sendProbe } from '../../../../src/brokers/rocketmq/probe.ts';
 import { must } from '../../../../src/core/primitives/assert.ts';
 import { eventually } from '../../../support/eventually.ts';
 import { long } from '../../../support/long.ts';
+import { type Broker, connectToBroker } from '../broker.ts';
 import { CLIENT_IDC, type GroundPlan, type RocketmqGround, type SetPlan, type Settings } from '../ground.ts';
 import { RELEASE_ON_TRIAL, resolveBroker } from '../jars.ts';
 import { pollux } from '../near/ground.ts';
@@ -10,6 +12,7 @@ import type { Findings, Row } from '../row.ts';
 import { testRows } from '../row-tests.ts';
 import { everythingSigned } from '../rows/secured.ts';
 import { AS_NEXT_MINOR, changedRelease, type Renaming } from './changed-release.ts';
+import { createTopic } from './losses/requests.ts';
 
 /** Every broker has a topic with the name of its set. */
 const SET = 'set-a';
@@ -51,6 +54,15 @@ async function planOf(release: string, variant: Variant, directory: string): Pro
   };
 }
 
+/** The nodes store probe messages and resends with a request of their own, which the oldest releases parse in other ways. */
+async function expectOwnSend(master: Broker, findings: Findings): Promise<void> {
+  await createTopic(master, 'probed');
+  const sent = await connectToBroker(master.address, (connection) =>
+    sendProbe(connection, 'probed', Date.now()),
+  );
+  findings.expect(sent.ok, `the master refuses a probe message: ${sent.ok ? '' : sent.refusal.message}`);
+}
+
 async function mixedFaults(ground: RocketmqGround, findings: Findings, variant: Variant): Promise<void> {
   const traffic = variant === 'flood' ? 'flood' : 'mixture';
   const agent = ground.agents[CLIENT_IDC];
@@ -68,6 +80,7 @@ async function mixedFaults(ground: RocketmqGround, findings: Findings, variant: 
   };
   await agent.ask('mixture', 'start', SET, traffic);
   await sendsGoOn('at the start');
+  if (variant === 'plain') await expectOwnSend(first, findings);
 
   // The clients still reach the old master, which thus gets a tail to truncate.
   await ground.sites.cut(

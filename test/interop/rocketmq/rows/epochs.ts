@@ -5,10 +5,10 @@
 
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { sendRequest } from '../../../../src/brokers/rocketmq/send-request.ts';
 import { brokerSetHistoryAnswerSchema } from '../../../../src/contract/broker-set-history.ts';
 import { brokerSetDetailSchema } from '../../../../src/contract/broker-sets.ts';
 import { must } from '../../../../src/core/primitives/assert.ts';
-import { ADMIN_REQUEST } from '../../../../src/rocketmq/wire/codes.ts';
 import { eventually } from '../../../support/eventually.ts';
 import { type Broker, connectToBroker } from '../broker.ts';
 import { CLIENT_IDC, type GroundPlan, type RocketmqGround } from '../ground.ts';
@@ -74,11 +74,14 @@ async function expectAll(ground: RocketmqGround, findings: Findings, name: strin
 
 /** Sends without a route, which might already name the successor. The answer does not matter. */
 async function storeMessageAt({ address }: Broker): Promise<void> {
-  // `src/brokers/rocketmq/probe.ts` explains the one-letter field names.
-  const fields = { a: 'old', b: EVERYWHERE, c: 'TBW102', d: 1, e: 0, f: 0, g: Date.now(), h: 0 };
-  await connectToBroker(address, (broker) =>
-    broker.ask({ code: ADMIN_REQUEST.sendMessage, fields, body: Buffer.from('tail') }),
-  );
+  const send = {
+    producerGroup: 'old',
+    topic: EVERYWHERE,
+    queue: 0,
+    bornWallMs: Date.now(),
+    properties: new Map(),
+  };
+  await connectToBroker(address, (broker) => broker.ask(sendRequest({ ...send, body: Buffer.from('tail') })));
 }
 
 /** Moves the idle master there and back, and then gives each broker messages of its own. Returns the old master. */

@@ -4,6 +4,7 @@
  */
 import { z } from 'zod';
 import { readExtents, readOffsets } from '../../../../../src/brokers/rocketmq/requests.ts';
+import { sendRequest } from '../../../../../src/brokers/rocketmq/send-request.ts';
 import { must } from '../../../../../src/core/primitives/assert.ts';
 import type { Result } from '../../../../../src/core/primitives/refusal.ts';
 import { ADMIN_REQUEST, REQUEST, RESPONSE } from '../../../../../src/rocketmq/wire/codes.ts';
@@ -57,12 +58,6 @@ function valueFrom<Value>(broker: Broker, result: Result<Value>): Value {
   return result.value;
 }
 
-const propertiesText = (properties: Record<string, string | number | undefined>): string =>
-  Object.entries(properties)
-    .flatMap(([name, value]) => (value === undefined ? [] : `${name}\x01${value}\x02`))
-    .join('');
-
-/** `src/brokers/rocketmq/probe.ts` explains the one-letter field names. */
 const sendsOf = ({
   topic,
   name,
@@ -72,20 +67,19 @@ const sendsOf = ({
   delayLevel,
   dueMs,
 }: Batch): Asked[] =>
-  Array.from({ length: count }, (_, n) => ({
-    fields: {
-      a: 'rows',
-      b: topic,
-      c: 'TBW102',
-      d: 1,
-      e: queue,
-      f: 0,
-      g: Date.now(),
-      h: 0,
-      i: propertiesText({ WAIT: 'true', DELAY: delayLevel, TIMER_DELIVER_MS: dueMs }),
-    },
-    body: Buffer.from(bodyText(name, n).padEnd(bodyBytes)),
-  }));
+  Array.from({ length: count }, (_, n) =>
+    sendRequest({
+      producerGroup: 'rows',
+      topic,
+      queue,
+      bornWallMs: Date.now(),
+      properties: new Map([
+        ...(delayLevel === undefined ? [] : [['DELAY', String(delayLevel)] as const]),
+        ...(dueMs === undefined ? [] : [['TIMER_DELIVER_MS', String(dueMs)] as const]),
+      ]),
+      body: Buffer.from(bodyText(name, n).padEnd(bodyBytes)),
+    }),
+  );
 
 /** Sends the messages in their order. Throws unless each gets SEND_OK. */
 export async function send(master: Broker, batch: Batch): Promise<void> {
