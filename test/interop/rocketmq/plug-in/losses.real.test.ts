@@ -7,7 +7,6 @@ import { SHARED_CHECKPOINT_KEY } from './losses/checkpoint-keys.ts';
 import { DAMAGED_MASTER, FAULTY_SLAVE, ON_THREE_BROKERS, RETURNING_SLAVE } from './losses/comparisons.ts';
 import { EPOCH_FILES, LOST_EPOCHS } from './losses/epoch-files.ts';
 import { FULL_DISKS, TIMERS_ON_FULL_DISK } from './losses/full-disk.ts';
-import { LONG_RETRY_TOPICS } from './losses/long-names.ts';
 import { POSITIONS, PROMPT_EXPIRY, UNCONFIRMED_GROUP } from './losses/positions.ts';
 import {
   BLOCKED_SUCCESSOR,
@@ -21,6 +20,7 @@ import {
   UNCONFIRMED_RETRIES,
 } from './losses/redeliveries.ts';
 import { refusedRedeliveries } from './losses/refused-writes.ts';
+import { LONG_RETRY_TOPICS, TAIL_AT_ORDERLY_STOP } from './losses/restarts.ts';
 import { QUICK_REDELIVERY, rowsOn, setPlan } from './losses/stage.ts';
 import {
   OFFSET_OF_DELETED_TOPIC,
@@ -68,6 +68,7 @@ const ALWAYS_RUN = [
   RECREATED_TOPIC,
   UNCOPIED_TOPICS,
   TRUNCATED_TAIL,
+  TAIL_AT_ORDERLY_STOP,
   PROMOTED_IN_PADDING,
   STORED_DURING_POP,
   SHARED_CHECKPOINT_KEY,
@@ -91,6 +92,7 @@ testRows(
     ]),
     ...rowsOn(quietPair, [
       TRUNCATED_TAIL,
+      TAIL_AT_ORDERLY_STOP,
       UNCONFIRMED_GROUP,
       LOST_EPOCHS,
       ...FAULTY_SLAVE,

@@ -18,7 +18,7 @@ import org.apache.rocketmq.store.hook.PutMessageHook;
 import org.apache.rocketmq.store.plugin.MessageStorePluginContext;
 import pollux.rocketmq.store.BrokerStore;
 import pollux.rocketmq.store.LogTail;
-import pollux.rocketmq.store.LongTopics;
+import pollux.rocketmq.store.Recovery;
 
 /**
  * Puts the classes of this package into a starting broker, and starts and stops them with it.
@@ -39,10 +39,11 @@ public final class Installation implements BrokerAttachedPlugin {
   private final MetadataFeed metadata;
   private final TopicDeletion topicDeletion;
   private final StatusReport status;
+  private final Recovery recovery;
   private ControllerLink link;
   private boolean interceptsRequests;
 
-  private Installation(BrokerController broker, MessageStore store) {
+  private Installation(BrokerController broker, MessageStore store) throws IOException {
     this.broker = broker;
     this.store = store;
     DefaultMessageStore stockStore = (DefaultMessageStore) store.getCommitLog().getMessageStore();
@@ -56,6 +57,7 @@ public final class Installation implements BrokerAttachedPlugin {
     ReadCheck readCheck = new ReadCheck(broker, brokerStore);
     comparison = new MasterComparison(replication, brokerStore, fault, readCheck);
     status = new StatusReport(replication, brokerStore, fault, readCheck);
+    recovery = new Recovery(stockStore);
   }
 
   private void onTopicCleared(String topic) {
@@ -72,32 +74,27 @@ public final class Installation implements BrokerAttachedPlugin {
       Requirements.checkSettings(broker, plugIn);
       // The file may call this broker the master. Its timer store would then take up timers before it may deliver them.
       broker.getMessageStoreConfig().setBrokerRole(BrokerRole.SLAVE);
-      prepareLog(broker);
       Installation installation = new Installation(broker, store);
       PrivateFields.setHaService(store.getCommitLog().getMessageStore(), installation.replication);
       broker.getBrokerAttachedPlugins().add(installation);
       return broker;
     } catch (LinkageError missing) {
       throw Requirements.unfitRelease(missing.getClass() == LinkageError.class ? missing.getMessage() : missing.toString());
-    }
-  }
-
-  private static void prepareLog(BrokerController broker) {
-    try {
-      if (LongTopics.confirmBeforeLoad(broker.getMessageStoreConfig())) {
-        LOG.info("pollux: the log ends with a message whose topic has a very long name, so the store is recovered up to that message.");
-      }
     } catch (IOException failure) {
-      // The store reads the same files next, and decides whether the broker can start.
-      LOG.warn("pollux: the log could not be read before the store was loaded.", failure);
+      throw Requirements.unusableStore(failure);
     }
   }
 
-  /** The second step, once the broker has created its replicas manager and its hooks, and before it opens any port. */
+  /** The second step, once the broker has loaded its store and has created its replicas manager and its hooks, and before it opens any port. */
   @Override
   public boolean load() {
     if (broker.getMessageStore() != store || store.getHaService() != replication) {
       throw Requirements.unfitRelease("the broker builds its store in another order");
+    }
+    try {
+      recovery.end();
+    } catch (IOException failure) {
+      throw Requirements.unusableStore(failure);
     }
     broker.getReplicasManager().shutdown();
     PrivateFields.setReplicasManager(broker, new FencingReplicasManager(broker, replication, this::interceptRequests));

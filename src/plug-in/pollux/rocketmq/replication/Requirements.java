@@ -1,5 +1,6 @@
 package pollux.rocketmq.replication;
 
+import java.io.IOException;
 import java.util.Arrays;
 import java.util.Properties;
 import java.util.regex.Pattern;
@@ -88,6 +89,10 @@ final class Requirements {
     return refusal(
         "does not fit RocketMQ " + release() + ": " + cause + ". Run a release that this jar supports, "
             + "or remove the plug-in from messageStorePlugIn and do without its protection.");
+  }
+
+  static IllegalStateException unusableStore(IOException failure) {
+    return refusal("cannot use a file of the store: " + failure + ". Check the file's permissions, and the room on its disk.");
   }
 
   /** Prints the message too, because the broker reports any failure of a store plug-in only as "not found". */

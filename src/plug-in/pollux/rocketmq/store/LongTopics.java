@@ -8,11 +8,17 @@ import java.io.RandomAccessFile;
 import java.nio.ByteBuffer;
 import java.nio.MappedByteBuffer;
 import java.nio.channels.FileChannel;
-import java.util.HashMap;
-import java.util.Map;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.Paths;
+import java.nio.file.StandardOpenOption;
+import java.util.Arrays;
+import java.util.OptionalLong;
+import java.util.stream.Stream;
 import org.apache.rocketmq.common.MixAll;
 import org.apache.rocketmq.common.UtilAll;
 import org.apache.rocketmq.common.message.MessageDecoder;
+import org.apache.rocketmq.store.DefaultMessageStore;
 import org.apache.rocketmq.store.StoreCheckpoint;
 import org.apache.rocketmq.store.config.MessageStoreConfig;
 import org.apache.rocketmq.store.config.StorePathConfigHelper;
@@ -20,56 +26,73 @@ import org.apache.rocketmq.store.config.StorePathConfigHelper;
 /**
  * Lets a broker start whose log has an unconfirmed message of a topic with more than 127 characters, as a POP retry topic can have.
  *
- * <p>Such a message is stored in a second record format. From 5.2 on, a starting broker parses its log from the stored confirm
- * offset on, does not know that format there, and exits. This class moves the stored offset behind the last such record, and leaves
- * any other store as it is. The broker then builds its queues up to there, but serves no consumer until it has a role. As a slave it
- * first truncates what its master lacks, and as a new master it would confirm its whole log anyway.
+ * <p>Such a message is stored in a second record format. From 5.2 on, a loading store parses its log from the stored confirm offset
+ * on, does not know that format there, and fails. So for the load only, this class moves the stored offset behind the last such
+ * record. {@link Recovery} keeps the messages in between out of the queues.
  */
-public final class LongTopics {
-  private LongTopics() {}
+final class LongTopics {
+  /** Holds the true confirm offset while the stored one is raised, in case the broker ends during the load. */
+  private static final String NOTE_FILE = "polluxConfirmOffset";
 
-  /** Runs before the store is loaded. Returns whether it has moved the confirm offset. */
-  public static boolean confirmBeforeLoad(MessageStoreConfig config) throws IOException {
+  private final long confirmOffset;
+  /** The confirm offset, rounded down to the start of a record. A slave's confirm offset can lie inside a record. */
+  private long recordStart;
+  private long endOfLastLongRecord;
+
+  private LongTopics(long confirmOffset) {
+    this.confirmOffset = confirmOffset;
+    recordStart = confirmOffset;
+  }
+
+  /** Runs before the store is loaded. Returns the offset to restore afterwards, or nothing if the store needs no help. */
+  static OptionalLong raiseConfirmOffset(MessageStoreConfig config) throws IOException {
     String path = StorePathConfigHelper.getStoreCheckpoint(config.getStorePathRootDir());
-    if (!new File(path).isFile()) return false;
+    if (!new File(path).isFile()) return OptionalLong.empty();
     StoreCheckpoint checkpoint = new StoreCheckpoint(path);
     try {
-      long confirmOffset = checkpoint.getConfirmPhyOffset();
-      long lastEnd = confirmOffset;
-      for (Map.Entry<Long, File> file : logFilesOf(config).entrySet()) {
-        if (file.getKey() + file.getValue().length() <= confirmOffset) continue;
-        int end = endOfLastLongRecord(file.getValue());
-        if (end > 0) lastEnd = Math.max(lastEnd, file.getKey() + end);
-      }
-      if (lastEnd == confirmOffset) return false;
-      // This file marks a crash. After an orderly stop, the broker would take all messages below the confirm offset for dispatched.
-      new File(StorePathConfigHelper.getAbortFile(config.getStorePathRootDir())).createNewFile();
-      checkpoint.setConfirmPhyOffset(lastEnd);
-      return true;
+      Path note = noteOf(config);
+      boolean hasNote = note.toFile().length() == Long.BYTES;
+      LongTopics scan = new LongTopics(hasNote ? ByteBuffer.wrap(Files.readAllBytes(note)).getLong() : checkpoint.getConfirmPhyOffset());
+      for (File file : logFilesOf(config)) scan.read(file);
+      if (!hasNote && scan.endOfLastLongRecord <= scan.confirmOffset) return OptionalLong.empty();
+      byte[] trueOffset = ByteBuffer.allocate(Long.BYTES).putLong(scan.recordStart).array();
+      Files.write(note, trueOffset, StandardOpenOption.CREATE, StandardOpenOption.SYNC);
+      checkpoint.setConfirmPhyOffset(Math.max(scan.endOfLastLongRecord, scan.recordStart));
+      return OptionalLong.of(scan.recordStart);
     } finally {
       checkpoint.shutdown();
     }
   }
 
-  /** Each file is named after the offset at which it begins. */
-  private static Map<Long, File> logFilesOf(MessageStoreConfig config) {
-    Map<Long, File> files = new HashMap<>();
-    String folders = config.getStorePathCommitLog();
-    if (config.getReadOnlyCommitLogStorePaths() != null) folders += MixAll.MULTI_PATH_SPLITTER + config.getReadOnlyCommitLogStorePaths();
-    for (String folder : folders.split(MixAll.MULTI_PATH_SPLITTER)) {
-      File[] found = new File(folder.trim()).listFiles(file -> file.isFile() && file.getName().matches("0\\d{19}"));
-      if (found == null) continue;
-      for (File file : found) files.put(Long.valueOf(file.getName()), file);
-    }
-    return files;
+  /** The load may have truncated a damaged log below that offset, and the log's first file may begin after it. */
+  static void restoreConfirmOffset(DefaultMessageStore store, long offset) throws IOException {
+    store.setConfirmOffset(Math.max(store.getMinPhyOffset(), Math.min(offset, store.getConfirmOffset())));
+    store.getStoreCheckpoint().flush();
+    Files.delete(noteOf(store.getMessageStoreConfig()));
   }
 
-  /** Reads from the file's start, because a slave's confirm offset can lie inside a record. Returns 0 if there is no such record. */
-  private static int endOfLastLongRecord(File file) throws IOException {
+  private static Path noteOf(MessageStoreConfig config) {
+    return Paths.get(config.getStorePathRootDir(), NOTE_FILE);
+  }
+
+  /** A log can be spread over several folders. Each file is named after the offset at which it begins. */
+  private static File[] logFilesOf(MessageStoreConfig config) {
+    return Stream.of(config.getStorePathCommitLog(), config.getReadOnlyCommitLogStorePaths())
+        .filter(folders -> folders != null)
+        .flatMap(folders -> Arrays.stream(folders.trim().split(MixAll.MULTI_PATH_SPLITTER)))
+        .map(folder -> new File(folder).listFiles(file -> file.isFile() && file.getName().matches("0\\d{19}")))
+        .filter(files -> files != null)
+        .flatMap(Arrays::stream)
+        .toArray(File[]::new);
+  }
+
+  private void read(File file) throws IOException {
+    long fileStart = Long.parseLong(file.getName());
+    if (file.length() < HEADER_BYTES || fileStart + file.length() <= confirmOffset) return;
     try (RandomAccessFile open = new RandomAccessFile(file, "r")) {
       MappedByteBuffer bytes = open.getChannel().map(FileChannel.MapMode.READ_ONLY, 0, open.length());
       try {
-        return endOfLastLongRecord(bytes);
+        readRecords(bytes, fileStart);
       } finally {
         // Otherwise the file's room on the disk could outlive its deletion.
         UtilAll.cleanBuffer(bytes);
@@ -77,17 +100,16 @@ public final class LongTopics {
     }
   }
 
-  private static int endOfLastLongRecord(ByteBuffer bytes) {
-    int lastEnd = 0;
-    int position = 0;
-    while (bytes.limit() - position >= HEADER_BYTES) {
+  private void readRecords(ByteBuffer bytes, long fileStart) {
+    for (int position = 0; bytes.limit() - position >= HEADER_BYTES; ) {
+      long start = fileStart + position;
+      if (start <= confirmOffset) recordStart = start;
       int size = bytes.getInt(position);
       int magic = bytes.getInt(position + Integer.BYTES);
       boolean isMessage = magic == MessageDecoder.MESSAGE_MAGIC_CODE || magic == MessageDecoder.MESSAGE_MAGIC_CODE_V2;
-      if (!isMessage || size < HEADER_BYTES || size > bytes.limit() - position) break;
+      if (!isMessage || size < HEADER_BYTES || size > bytes.limit() - position) return;
+      if (magic == MessageDecoder.MESSAGE_MAGIC_CODE_V2) endOfLastLongRecord = Math.max(endOfLastLongRecord, start + size);
       position += size;
-      if (magic == MessageDecoder.MESSAGE_MAGIC_CODE_V2) lastEnd = position;
     }
-    return lastEnd;
   }
 }

@@ -1,0 +1,107 @@
+/** A broker that starts with unconfirmed messages at the end of its log. */
+import { eventually } from '../../../../support/eventually.ts';
+import { holdRedelivery } from './redeliveries.ts';
+import { type Batch, extentOf, send, sendUnconfirmed } from './requests.ts';
+import type { Stage, StagedRow } from './stage.ts';
+import { logContains } from './store-files.ts';
+
+/** The group has the topic's name, so the name of their retry topic has 128 characters. RocketMQ alone cannot start with 128. */
+const LONG_TOPIC_CHARACTERS = 60;
+
+type Batches = { readonly fetched: Batch; readonly unconfirmed: Batch };
+
+/** Gives the first master some unconfirmed messages, and behind them the unconfirmed redelivery of a batch. */
+async function storeLongRetry(stage: Stage, name: string): Promise<Batches> {
+  const { first } = stage;
+  const topic = name.padEnd(LONG_TOPIC_CHARACTERS, '-');
+  const fetched = { topic, name: 'fetched', count: 3 };
+  const unconfirmed = { topic, name: 'unconfirmed', count: 3 };
+  await stage.createTopic(topic);
+  await stage.onShortage('block');
+  const releaseRedelivery = await holdRedelivery(first, fetched);
+  await stage.stallReplication();
+  await sendUnconfirmed(first, unconfirmed);
+  await releaseRedelivery();
+  await eventually('the master has stored a redelivery', () => logContains(first, `%RETRY%${topic}`));
+  return { fetched, unconfirmed };
+}
+
+/** The slave is down meanwhile, so that the first master is elected again. */
+async function restartInOrder(stage: Stage): Promise<void> {
+  const { first, second } = stage;
+  await second.kill();
+  await first.stop();
+  await first.start();
+  await stage.awaitElected(first);
+  await stage.repair();
+}
+
+/** From 5.3.4 on, a broker that was stopped in order adds its unconfirmed messages to the queues as it starts, except for the first. */
+async function tailAtOrderlyStop(stage: Stage): Promise<void> {
+  const { first, second } = stage;
+  const topic = 'tail-at-orderly-stop';
+  const earlier = { topic, name: 'earlier', count: 3 };
+  const unconfirmed = { topic, name: 'unconfirmed', count: 3 };
+  const later = { topic, name: 'later', count: 3 };
+  await stage.createTopic(topic);
+  await stage.onShortage('block');
+  await send(first, earlier);
+  await stage.stallReplication();
+  await sendUnconfirmed(first, unconfirmed);
+  await restartInOrder(stage);
+  await stage.awaitWrites(first);
+  await send(first, later);
+  await stage.elect(second);
+  const handler = await stage.startHandler({ topic });
+  await handler.awaitEach([earlier, unconfirmed, later]);
+  handler.expectEach([earlier, later], 'messages with SEND_OK');
+  handler.expectAll(unconfirmed, 'messages that the restarted master has kept in its log');
+}
+
+async function replacedWithLongTopic(stage: Stage): Promise<void> {
+  const { first } = stage;
+  const { fetched, unconfirmed } = await storeLongRetry(stage, 'long-name-replaced');
+  await stage.failOver();
+  await stage.stallReplication();
+  await first.start();
+  // The broker's timer store follows the queues, and would not go back after their truncation.
+  const { maxOffset } = await extentOf(first, fetched.topic);
+  stage.findings.expect(
+    maxOffset === fetched.count,
+    'the replaced master has unconfirmed messages in its queue',
+  );
+  await stage.repair();
+  await stage.elect(first);
+  const handler = await stage.startHandler({ topic: fetched.topic, style: 'pop' });
+  await handler.awaitAll(fetched);
+  handler.expectAll(fetched, 'messages whose retry topic has a very long name');
+  handler.expectNone(unconfirmed, 'messages that the replaced master had to truncate');
+}
+
+async function restartedWithLongTopic(stage: Stage): Promise<void> {
+  const { fetched, unconfirmed } = await storeLongRetry(stage, 'long-name-restarted');
+  await restartInOrder(stage);
+  const handler = await stage.startHandler({ topic: fetched.topic, style: 'pop' });
+  await handler.awaitEach([fetched, unconfirmed]);
+  handler.expectAll(fetched, 'messages whose retry topic has a very long name');
+  handler.expectAll(unconfirmed, 'messages that the restarted master has kept in its log');
+}
+
+export const TAIL_AT_ORDERLY_STOP: StagedRow = {
+  name: 'tail-at-orderly-stop',
+  what: 'a master that is stopped in order with unconfirmed messages skips no message, and neither does its successor',
+  run: tailAtOrderlyStop,
+};
+
+export const LONG_RETRY_TOPICS: readonly StagedRow[] = [
+  {
+    name: 'long-retry-topic-of-replaced-master',
+    what: 'a killed master with an unconfirmed message of a very long topic starts, truncates its tail, and can be elected again',
+    run: replacedWithLongTopic,
+  },
+  {
+    name: 'long-retry-topic-of-restarted-master',
+    what: 'a master that is stopped in order with an unconfirmed message of a very long topic starts, and skips no message',
+    run: restartedWithLongTopic,
+  },
+];
