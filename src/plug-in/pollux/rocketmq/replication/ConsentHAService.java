@@ -90,8 +90,12 @@ final class ConsentHAService extends AutoSwitchHAService {
     stepDown();
     stopFollowing();
     super.shutdown();
+    // A broker also shuts down a store that it has failed to load. That store's dispatcher has no position.
+    if (epochFile == null) return;
     // After an orderly stop, the dispatcher resumes at the stored confirm offset, which has to be the start of a record.
     brokerStore.tail.holdDispatcher();
+    // The store stops RocksDB's writer next, which drops the entries that it has not written yet.
+    brokerStore.lastDispatch.awaitQueued(QUEUED_WITHIN_MS);
   }
 
   // Changes of the role. The replicas manager makes one at a time.

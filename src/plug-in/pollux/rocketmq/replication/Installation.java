@@ -88,13 +88,13 @@ public final class Installation implements BrokerAttachedPlugin {
   /** The second step, once the broker has loaded its store and has created its replicas manager and its hooks, and before it opens any port. */
   @Override
   public boolean load() {
-    if (broker.getMessageStore() != store || store.getHaService() != replication) {
-      throw Requirements.unfitRelease("the broker builds its store in another order");
-    }
     try {
       recovery.end();
     } catch (IOException failure) {
       throw Requirements.unusableStore(failure);
+    }
+    if (broker.getMessageStore() != store || store.getHaService() != replication) {
+      throw Requirements.unfitRelease("the broker builds its store in another order");
     }
     broker.getReplicasManager().shutdown();
     PrivateFields.setReplicasManager(broker, new FencingReplicasManager(broker, replication, this::interceptRequests));

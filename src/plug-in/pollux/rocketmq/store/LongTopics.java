@@ -26,9 +26,9 @@ import org.apache.rocketmq.store.config.StorePathConfigHelper;
 /**
  * Lets a broker start whose log has an unconfirmed message of a topic with more than 127 characters, as a POP retry topic can have.
  *
- * <p>Such a message is stored in a second record format. From 5.2 on, a loading store parses its log from the stored confirm offset
- * on, does not know that format there, and fails. So for the load only, this class moves the stored offset behind the last such
- * record. {@link Recovery} keeps the messages in between out of the queues.
+ * <p>Such a message is stored in a second record format. From 5.2 on, a loading store whose queues are files parses its log from the
+ * stored confirm offset on, does not know that format there, and fails. So for the load only, this class moves the stored offset behind
+ * the last such record. {@link Recovery} keeps the messages in between out of the queues.
  */
 final class LongTopics {
   /** Holds the true confirm offset while the stored one is raised, in case the broker ends during the load. */
@@ -57,6 +57,8 @@ final class LongTopics {
       if (!hasNote && scan.endOfLastLongRecord <= scan.confirmOffset) return OptionalLong.empty();
       byte[] trueOffset = ByteBuffer.allocate(Long.BYTES).putLong(scan.recordStart).array();
       Files.write(note, trueOffset, StandardOpenOption.CREATE, StandardOpenOption.SYNC);
+      // The file "abort" marks a crash. If the load fails and the plug-in is removed, the next start then dispatches up to the raised offset.
+      new File(StorePathConfigHelper.getAbortFile(config.getStorePathRootDir())).createNewFile();
       checkpoint.setConfirmPhyOffset(Math.max(scan.endOfLastLongRecord, scan.recordStart));
       return OptionalLong.of(scan.recordStart);
     } finally {
@@ -64,7 +66,7 @@ final class LongTopics {
     }
   }
 
-  /** The load may have truncated a damaged log below that offset, and the log's first file may begin after it. */
+  /** Restores the true confirm offset, within the bounds of the log. The load may have truncated a damaged log. */
   static void restoreConfirmOffset(DefaultMessageStore store, long offset) throws IOException {
     store.setConfirmOffset(Math.max(store.getMinPhyOffset(), Math.min(offset, store.getConfirmOffset())));
     store.getStoreCheckpoint().flush();

@@ -13,8 +13,8 @@ import org.apache.rocketmq.store.DispatchRequest;
  * of the store's dispatchers, and passes only confirmed messages on to them.
  *
  * <p>From 5.3.4 on, a broker that was stopped in order dispatches all its unconfirmed messages as it loads, except for the first.
- * That message's queue is then one entry short. As a master, the broker gives its next message an index that the slaves already
- * have, so the slaves never add that message to their queue.
+ * If a later one is in the same queue, that queue stays one entry short. As a master, the broker then gives its next message an
+ * index that the slaves already have, so the slaves never add that message to their queue.
  */
 public final class Recovery implements CommitLogDispatcher {
   private final DefaultMessageStore store;
@@ -22,7 +22,7 @@ public final class Recovery implements CommitLogDispatcher {
   /** The true confirm offset, if {@link LongTopics} has raised the stored one. */
   private final OptionalLong heldOffset;
 
-  /** Has to be called after all dispatchers were added that build something, and before the store is loaded. */
+  /** Called after the plug-in has added its dispatchers, and before the load. The broker adds only that of its filters later, in front. */
   public Recovery(DefaultMessageStore store) throws IOException {
     this.store = store;
     heldOffset = LongTopics.raiseConfirmOffset(store.getMessageStoreConfig());
