@@ -11,7 +11,6 @@ import {
   changeSetting,
   createTopic,
   delayProgress,
-  extentOf,
   popAllQueues,
   popAndDie,
   send,
@@ -19,7 +18,7 @@ import {
   timerProgressMs,
 } from './requests.ts';
 import { SET, SLAVE_TIMEOUT_MS, type Stage, type StagedRow } from './stage.ts';
-import { hasStoredOffset, readOffsetsFile, storedTimerProgressMs } from './store-files.ts';
+import { countInLog, hasStoredOffset, readOffsetsFile, storedTimerProgressMs } from './store-files.ts';
 
 /** Long enough for a failover before the first master redelivers anything. */
 export const INVISIBLE_MS = 6_000;
@@ -47,10 +46,12 @@ async function loseWithPopConsumer(stage: Stage, batch: Batch): Promise<void> {
  */
 export async function holdRedelivery(master: Broker, batch: Batch): Promise<() => Promise<void>> {
   await changeSetting(master, 'reviveScanTime', REVIVE_SCAN_MS.never);
-  const { maxOffset: earlierRecords } = await extentOf(master, REVIVE.topic);
   await send(master, batch);
   await popAndDie(master, batch, INVISIBLE_MS);
-  await awaitQueueEnd(master, REVIVE.topic, earlierRecords + 1);
+  // The revive queue also gets records of earlier rows, so only the log shows this checkpoint: first as a timer, then as its delivery.
+  await eventually("the checkpoint's timer has fired", () => countInLog(master, `"t":"${batch.topic}"`) >= 2);
+  // Once this send is confirmed, so is the checkpoint.
+  await send(master, { topic: SET, name: 'trial', count: 1 });
   return () => changeSetting(master, 'reviveScanTime', REVIVE_SCAN_MS.usual);
 }
 

@@ -59,10 +59,13 @@ async function tailAtOrderlyStop(stage: Stage): Promise<void> {
 }
 
 async function replacedWithLongTopic(stage: Stage): Promise<void> {
-  const { first } = stage;
+  const { first, second } = stage;
   const { fetched, unconfirmed } = await storeLongRetry(stage, 'long-name-replaced');
-  await stage.failOver();
-  await stage.stallReplication();
+  // Replication stays stalled. Otherwise the killed master's socket could still deliver the tail to its successor.
+  await first.kill();
+  await stage.awaitElected(second);
+  await stage.onShortage('degrade');
+  await stage.awaitWrites(second);
   await first.start();
   // The broker's timer store follows the queues, and would not go back after their truncation.
   const { maxOffset } = await extentOf(first, fetched.topic);

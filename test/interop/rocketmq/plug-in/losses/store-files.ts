@@ -32,6 +32,9 @@ function overwrite(file: string, position: number, bytes: Buffer): void {
 export const logContains = (broker: Broker, text: string): boolean =>
   logFilesOf(broker).some((file) => readFileSync(file).includes(text));
 
+export const countInLog = (broker: Broker, text: string): number =>
+  logFilesOf(broker).reduce((sum, file) => sum + readFileSync(file, 'latin1').split(text).length - 1, 0);
+
 function placeOf(broker: Broker, text: string): { readonly file: string; readonly position: number } {
   const file = logFilesOf(broker).find((one) => readFileSync(one).includes(text));
   if (file === undefined) throw new Error(`the log of ${broker.name} lacks '${text}'`);
