@@ -1,4 +1,4 @@
-/** The request by which a node stores a message at a master, as a producer does (SEND_MESSAGE_V2). */
+/** The request by which a node stores a message at a master, as a producer does (SEND_MESSAGE_V2). Its fields have names of one letter. */
 import type { BrokerAdminRequest } from '../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST } from '../../rocketmq/wire/codes.ts';
 import { encodeProperties } from '../../rocketmq/wire/messages/stored.ts';
