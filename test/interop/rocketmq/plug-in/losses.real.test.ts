@@ -20,7 +20,7 @@ import {
   UNCONFIRMED_RETRIES,
 } from './losses/redeliveries.ts';
 import { refusedRedeliveries } from './losses/refused-writes.ts';
-import { LONG_RETRY_TOPICS, TAIL_AT_ORDERLY_STOP } from './losses/restarts.ts';
+import { LOCKED_STORE, LONG_RETRY_TOPICS, queuesBehind, TAIL_AT_ORDERLY_STOP } from './losses/restarts.ts';
 import { QUICK_REDELIVERY, rowsOn, setPlan } from './losses/stage.ts';
 import {
   OFFSET_OF_DELETED_TOPIC,
@@ -39,9 +39,19 @@ const RELEASE_WITH_OLD_FAULTS = '5.3.1';
 
 const redeliveringPair: GroundPlanner = () => setPlan(() => QUICK_REDELIVERY);
 const quietPair: GroundPlanner = () => setPlan(() => ({}));
+const pairOnRocksDb: GroundPlanner = () => setPlan(() => ({ storeType: 'defaultRocksDB' }));
 const quietThree: GroundPlanner = () => setPlan(() => ({}), { idcs: ['idc-a', 'idc-a', 'idc-b'] });
 const oldestPair: GroundPlanner = () =>
   setPlan(() => ({ ...QUICK_REDELIVERY, useServerSideResetOffset: true }), { version: 'older' });
+
+/** The brokers write their queues to files and to RocksDB, as during a migration. They read the files. */
+const pairWithDoubleWrites: GroundPlanner = () =>
+  setPlan(() => ({
+    rocksdbCQDoubleWriteEnable: true,
+    useSeparateStorePathForRocksdbCQ: true,
+    // 5.5 does not start with double writes unless this is set.
+    combineCQUseRocksdbForLmq: true,
+  }));
 
 /** The second broker neither redelivers nor checks, which makes "elected again at once" independent of the machine's speed. */
 const pairWithIdleSuccessor: GroundPlanner = () =>
@@ -69,6 +79,7 @@ const ALWAYS_RUN = [
   UNCOPIED_TOPICS,
   TRUNCATED_TAIL,
   TAIL_AT_ORDERLY_STOP,
+  ...queuesBehind('files'),
   PROMOTED_IN_PADDING,
   STORED_DURING_POP,
   SHARED_CHECKPOINT_KEY,
@@ -93,6 +104,8 @@ testRows(
     ...rowsOn(quietPair, [
       TRUNCATED_TAIL,
       TAIL_AT_ORDERLY_STOP,
+      ...queuesBehind('files'),
+      LOCKED_STORE,
       UNCONFIRMED_GROUP,
       LOST_EPOCHS,
       ...FAULTY_SLAVE,
@@ -100,6 +113,8 @@ testRows(
       REPLACED_WITH_HOLE,
       DAMAGED_MASTER,
     ]),
+    ...rowsOn(pairOnRocksDb, queuesBehind('rocksdb')),
+    ...rowsOn(pairWithDoubleWrites, queuesBehind('both')),
     ...rowsOn(quietThree, [REPLACED_IN_PADDING, ...ON_THREE_BROKERS]),
     ...rowsOn(oldestPair, [
       PROMOTED_IN_PADDING,

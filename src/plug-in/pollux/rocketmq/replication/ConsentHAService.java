@@ -25,7 +25,7 @@ final class ConsentHAService extends AutoSwitchHAService {
   private static final int REFUSES_SENDS = -1;
   /** A number of replicas that is above any {@code minInSyncReplicas}. */
   private static final int ADMITS_SEND = Integer.MAX_VALUE;
-  /** A promotion waits this long for RocksDB to write the last entries of the consume queues. */
+  /** A promotion or a stop waits for RocksDB to write the consume queues' last entries, until this long after the last dispatch. */
   private static final long QUEUED_WITHIN_MS = 5_000;
   private static final String HOLE_IN_LOG = "pollux: a write to the commit log has failed, probably because the disk is full. "
       + "This master confirms no further message. Stop the broker, make room on the disk, and start it again.";
@@ -40,6 +40,7 @@ final class ConsentHAService extends AutoSwitchHAService {
   private final ClientSends clientSends;
   private final UncopiedTopics uncopiedTopics;
   private CompleteEpochFile epochFile;
+  private volatile boolean hasStarted;
   /** Null while this broker is not the master. */
   private volatile MasterEpoch epoch;
   /** Null until this broker first becomes a slave. */
@@ -84,17 +85,24 @@ final class ConsentHAService extends AutoSwitchHAService {
     acceptSocketService = new MasterAcceptService();
   }
 
+  /** The store calls this method after it has given its dispatcher a position. */
+  @Override
+  public void start() throws Exception {
+    hasStarted = true;
+    super.start();
+  }
+
   /** The epoch ends first. Otherwise the master would propose to drop its successors when it closes their connections. */
   @Override
   public void shutdown() {
     stepDown();
     stopFollowing();
     super.shutdown();
-    // A broker also shuts down a store that it has failed to load. That store's dispatcher has no position.
-    if (epochFile == null) return;
+    // A broker also shuts down a store that it has failed to load or to lock. That store's dispatcher has no position.
+    if (!hasStarted) return;
     // After an orderly stop, the dispatcher resumes at the stored confirm offset, which has to be the start of a record.
     brokerStore.tail.holdDispatcher();
-    // The store stops RocksDB's writer next, which drops the entries that it has not written yet.
+    // The store stops RocksDB's writer next. A writer that still has entries drops them, and holds up the stop for 90 s.
     brokerStore.lastDispatch.awaitQueued(QUEUED_WITHIN_MS);
   }
 

@@ -57,7 +57,7 @@ public final class Installation implements BrokerAttachedPlugin {
     ReadCheck readCheck = new ReadCheck(broker, brokerStore);
     comparison = new MasterComparison(replication, brokerStore, fault, readCheck);
     status = new StatusReport(replication, brokerStore, fault, readCheck);
-    recovery = new Recovery(stockStore);
+    recovery = new Recovery(stockStore, brokerStore.queues);
   }
 
   private void onTopicCleared(String topic) {

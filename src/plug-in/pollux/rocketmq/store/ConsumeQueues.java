@@ -89,6 +89,24 @@ public final class ConsumeQueues {
     };
   }
 
+  /**
+   * The offset of the log at which the newest message of all queues ends. Only valid while the store loads. It is
+   * {@link LogReader#MISSING} before 5.3.4, because those releases dispatch nothing as they load after an orderly stop.
+   */
+  long endInLogAtLoad() {
+    try {
+      Object queueStore = queueStore();
+      for (Method method : queueStore.getClass().getMethods()) {
+        if (!method.getName().equals("getDispatchFromPhyOffset")) continue;
+        // From 5.5 on, the method asks whether the last stop was orderly.
+        return (Long) (method.getParameterCount() == 0 ? method.invoke(queueStore) : method.invoke(queueStore, true));
+      }
+      return LogReader.MISSING;
+    } catch (ReflectiveOperationException failure) {
+      throw new IllegalStateException("pollux cannot read where the consume queues end.", failure);
+    }
+  }
+
   /** Gives the message its entry, as the dispatcher does. */
   void append(DispatchRequest message) {
     builder.dispatch(message);
@@ -124,8 +142,7 @@ public final class ConsumeQueues {
     ConsumeQueueInterface queue = store.getConsumeQueue(name.topic, name.id);
     if (queue == null) return;
     try {
-      // By reflection, because the type of the store of queues differs between releases.
-      Object queueStore = DefaultMessageStore.class.getMethod("getQueueStore").invoke(store);
+      Object queueStore = queueStore();
       Method destroy = queueStore.getClass().getMethod("destroy", ConsumeQueueInterface.class);
       destroy.invoke(queueStore, queue);
     } catch (NoSuchMethodException missing) {
@@ -134,5 +151,10 @@ public final class ConsumeQueues {
     } catch (ReflectiveOperationException failure) {
       throw new IllegalStateException("pollux cannot clear " + name, failure);
     }
+  }
+
+  /** By reflection, because the type of the store of queues differs between releases. */
+  private Object queueStore() throws ReflectiveOperationException {
+    return DefaultMessageStore.class.getMethod("getQueueStore").invoke(store);
   }
 }

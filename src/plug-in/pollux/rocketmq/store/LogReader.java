@@ -3,6 +3,7 @@ package pollux.rocketmq.store;
 import java.io.File;
 import java.nio.ByteBuffer;
 import java.util.function.Function;
+import java.util.function.LongFunction;
 import java.util.zip.CRC32;
 import org.apache.rocketmq.common.message.MessageDecoder;
 import org.apache.rocketmq.store.CommitLog;
@@ -26,9 +27,20 @@ public final class LogReader {
   private static final int NO_RECORD = -1;
 
   private final DefaultMessageStore store;
+  private final LongFunction<SelectMappedBufferResult> bytesFrom;
 
   public LogReader(DefaultMessageStore store) {
+    this(store, store::getCommitLogData);
+  }
+
+  private LogReader(DefaultMessageStore store, LongFunction<SelectMappedBufferResult> bytesFrom) {
     this.store = store;
+    this.bytesFrom = bytesFrom;
+  }
+
+  /** The store itself serves no read until it has started. This reader must not outlive the load, because it ignores a shutdown. */
+  static LogReader duringLoad(DefaultMessageStore store) {
+    return new LogReader(store, store.getCommitLog()::getData);
   }
 
   /** The offset of the oldest file that has not expired. */
@@ -156,7 +168,7 @@ public final class LogReader {
   /** Gives {@code reader} the bytes from this offset to the end of their file, which cannot be unmapped in the meantime. */
   private <T> T read(long offset, T ifMissing, Function<ByteBuffer, T> reader) {
     if (offset < start() || offset >= end()) return ifMissing;
-    SelectMappedBufferResult held = store.getCommitLogData(offset);
+    SelectMappedBufferResult held = bytesFrom.apply(offset);
     if (held == null) return ifMissing;
     try {
       // For the offset 0, the store returns the oldest file even if that file begins later.

@@ -57,7 +57,8 @@ final class LongTopics {
       if (!hasNote && scan.endOfLastLongRecord <= scan.confirmOffset) return OptionalLong.empty();
       byte[] trueOffset = ByteBuffer.allocate(Long.BYTES).putLong(scan.recordStart).array();
       Files.write(note, trueOffset, StandardOpenOption.CREATE, StandardOpenOption.SYNC);
-      // The file "abort" marks a crash. If the load fails and the plug-in is removed, the next start then dispatches up to the raised offset.
+      // The file "abort" makes this load a recovery from a crash, which also drops the newest file of the index of keys. If the load
+      // fails, a start without the plug-in then fills the queues up to the raised offset.
       new File(StorePathConfigHelper.getAbortFile(config.getStorePathRootDir())).createNewFile();
       checkpoint.setConfirmPhyOffset(Math.max(scan.endOfLastLongRecord, scan.recordStart));
       return OptionalLong.of(scan.recordStart);

@@ -1,9 +1,9 @@
-/** A broker that starts with unconfirmed messages at the end of its log. */
+/** What a starting broker makes of the end of its log: of unconfirmed messages, and of those that its consume queues lack. */
 import { eventually } from '../../../../support/eventually.ts';
 import { holdRedelivery } from './redeliveries.ts';
 import { type Batch, extentOf, send, sendUnconfirmed } from './requests.ts';
 import type { Stage, StagedRow } from './stage.ts';
-import { logContains } from './store-files.ts';
+import { copyQueues, lockStore, logContains, storedConfirmOffset } from './store-files.ts';
 
 /** The group has the topic's name, so the name of their retry topic has 128 characters. RocketMQ alone cannot start with 128. */
 const LONG_TOPIC_CHARACTERS = 60;
@@ -26,13 +26,16 @@ async function storeLongRetry(stage: Stage, name: string): Promise<Batches> {
   return { fetched, unconfirmed };
 }
 
-/** The slave is down meanwhile, so that the first master is elected again. */
-async function restartInOrder(stage: Stage): Promise<void> {
-  const { first, second } = stage;
+/** Only the first master is stopped in order. */
+async function stopBoth({ first, second }: Stage): Promise<void> {
   await second.kill();
   await first.stop();
-  await first.start();
-  await stage.awaitElected(first);
+}
+
+/** The slave starts later, so that the first master is elected again. */
+async function startBoth(stage: Stage): Promise<void> {
+  await stage.first.start();
+  await stage.awaitElected(stage.first);
   await stage.repair();
 }
 
@@ -48,7 +51,8 @@ async function tailAtOrderlyStop(stage: Stage): Promise<void> {
   await send(first, earlier);
   await stage.stallReplication();
   await sendUnconfirmed(first, unconfirmed);
-  await restartInOrder(stage);
+  await stopBoth(stage);
+  await startBoth(stage);
   await stage.awaitWrites(first);
   await send(first, later);
   await stage.elect(second);
@@ -56,6 +60,61 @@ async function tailAtOrderlyStop(stage: Stage): Promise<void> {
   await handler.awaitEach([earlier, unconfirmed, later]);
   handler.expectEach([earlier, later], 'messages with SEND_OK');
   handler.expectAll(unconfirmed, 'messages that the restarted master has kept in its log');
+}
+
+/**
+ * The same fault skips a confirmed message if the queues are behind the log at the stop, as RocksDB's are when their writer lags.
+ * An older copy of the queues stands in for that lag.
+ */
+async function queuesBehindAtOrderlyStop(stage: Stage, missingEntries: number): Promise<void> {
+  const { first } = stage;
+  const topic = `queues-behind-by-${missingEntries}`;
+  const queued = { topic, name: 'queued', count: 3 };
+  const unqueued = { topic, name: 'unqueued', count: missingEntries };
+  await stage.createTopic(topic);
+  await send(first, queued);
+  await eventually(
+    "the master's queue has the first messages",
+    async () => (await extentOf(first, topic)).maxOffset === queued.count,
+  );
+  await stopBoth(stage);
+  const restoreQueues = copyQueues(first);
+  await startBoth(stage);
+  // These have to be the first messages since the copy, because RocketMQ skips only the first one.
+  await send(first, unqueued);
+  await stopBoth(stage);
+  restoreQueues();
+  await startBoth(stage);
+  await stage.awaitWrites(first);
+  const handler = await stage.startHandler({ topic });
+  await handler.readToEnd(first);
+  await handler.awaitEach([queued, unqueued]);
+  handler.expectEach([queued, unqueued], 'messages with SEND_OK');
+}
+
+/** With the confirm offset 0, the next start would parse and dispatch the whole log. */
+async function startOnLockedStore(stage: Stage): Promise<void> {
+  const { first, findings } = stage;
+  const batch = { topic: 'locked-store', name: 'acknowledged', count: 3 };
+  await stage.createTopic(batch.topic);
+  await send(first, batch);
+  await stopBoth(stage);
+  const before = storedConfirmOffset(first);
+  const unlock = await lockStore(first);
+  const outcome = await first
+    .start()
+    .then(() => 'it has started', String)
+    .finally(unlock);
+  findings.expect(outcome.includes('Lock failed'), `the lock has not stopped the broker: ${outcome}`);
+  const after = storedConfirmOffset(first);
+  findings.expect(
+    before > 0 && after === before,
+    `the failed start has changed the confirm offset from ${before} to ${after}`,
+  );
+  await startBoth(stage);
+  const handler = await stage.startHandler({ topic: batch.topic });
+  await handler.awaitAll(batch);
+  handler.expectAll(batch, 'messages with SEND_OK');
 }
 
 async function replacedWithLongTopic(stage: Stage): Promise<void> {
@@ -83,7 +142,8 @@ async function replacedWithLongTopic(stage: Stage): Promise<void> {
 
 async function restartedWithLongTopic(stage: Stage): Promise<void> {
   const { fetched, unconfirmed } = await storeLongRetry(stage, 'long-name-restarted');
-  await restartInOrder(stage);
+  await stopBoth(stage);
+  await startBoth(stage);
   const handler = await stage.startHandler({ topic: fetched.topic, style: 'pop' });
   await handler.awaitEach([fetched, unconfirmed]);
   handler.expectAll(fetched, 'messages whose retry topic has a very long name');
@@ -95,6 +155,25 @@ export const TAIL_AT_ORDERLY_STOP: StagedRow = {
   what: 'a master that is stopped in order with unconfirmed messages skips no message, and neither does its successor',
   run: tailAtOrderlyStop,
 };
+
+export const LOCKED_STORE: StagedRow = {
+  name: 'start-on-locked-store',
+  what: 'a broker that fails to start because its store is locked keeps its confirm offset, and starts at the next attempt',
+  run: startOnLockedStore,
+};
+
+export const queuesBehind = (store: 'files' | 'rocksdb' | 'both'): readonly StagedRow[] => [
+  {
+    name: `queues-behind-by-one-in-${store}`,
+    what: 'a master that is stopped in order while its queues lack the last acknowledged message adds that message when it starts',
+    run: (stage) => queuesBehindAtOrderlyStop(stage, 1),
+  },
+  {
+    name: `queues-behind-by-three-in-${store}`,
+    what: 'a master that is stopped in order while its queues lack several acknowledged messages skips none of them when it starts',
+    run: (stage) => queuesBehindAtOrderlyStop(stage, 3),
+  },
+];
 
 export const LONG_RETRY_TOPICS: readonly StagedRow[] = [
   {

@@ -1,22 +1,30 @@
 /** A broker's files. A running broker maps them into its memory, so it sees a change at once. */
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import {
   closeSync,
+  cpSync,
   mkdirSync,
   openSync,
   readdirSync,
   readFileSync,
+  renameSync,
   rmdirSync,
+  rmSync,
   utimesSync,
   writeFileSync,
   writeSync,
 } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import { must } from '../../../../../src/core/primitives/assert.ts';
+import { WAIT_LIMIT_MS } from '../../../../support/eventually.ts';
 import type { Broker } from '../../broker.ts';
 import type { Batch } from './requests.ts';
 
 const FIRST_FILE = '0'.repeat(20);
 const QUEUE_ENTRY_BYTES = 20;
+/** Where the file `checkpoint` has the confirm offset. */
+const CONFIRM_OFFSET_POSITION = 32;
 
 function logFilesOf(broker: Broker): string[] {
   const folder = join(broker.storeDirectory, 'commitlog');
@@ -57,6 +65,40 @@ export function leaveHole(broker: Broker, text: string, logEnd: number): void {
 export function shortenQueue(broker: Broker, topic: string, from: number, to: number): void {
   const file = join(broker.storeDirectory, 'consumequeue', topic, '0', FIRST_FILE);
   overwrite(file, to * QUEUE_ENTRY_BYTES, Buffer.alloc((from - to) * QUEUE_ENTRY_BYTES));
+}
+
+/** Copies a stopped broker's consume queues, whether files or RocksDB. Returns the function that puts the copy in their place. */
+export function copyQueues({ storeDirectory }: Broker): () => void {
+  const names = readdirSync(storeDirectory).filter((name) => name.startsWith('consumequeue'));
+  const copyOf = (name: string): string => join(storeDirectory, `copy-of-${name}`);
+  for (const name of names) cpSync(join(storeDirectory, name), copyOf(name), { recursive: true });
+  return () => {
+    for (const name of names) {
+      rmSync(join(storeDirectory, name), { recursive: true });
+      renameSync(copyOf(name), join(storeDirectory, name));
+    }
+  };
+}
+
+/** The confirm offset with which the broker would start. */
+export const storedConfirmOffset = (broker: Broker): number =>
+  Number(readFileSync(join(broker.storeDirectory, 'checkpoint')).readBigInt64BE(CONFIRM_OFFSET_POSITION));
+
+/**
+ * Locks a stopped broker's store, as a process that is still stopping would. Returns the function that ends the lock.
+ * Python takes the lock, because Node.js has no call for the kind that Java respects.
+ */
+export async function lockStore(broker: Broker): Promise<() => Promise<void>> {
+  const script =
+    'import fcntl, sys; file = open(sys.argv[1], "r+"); fcntl.lockf(file, fcntl.LOCK_EX); print(flush=True); sys.stdin.read()';
+  const holder = spawn('python3', ['-c', script, join(broker.storeDirectory, 'lock')], {
+    stdio: ['pipe', 'pipe', 'inherit'],
+  });
+  await once(holder.stdout, 'data', { signal: AbortSignal.timeout(WAIT_LIMIT_MS) });
+  return async () => {
+    holder.stdin.end();
+    await once(holder, 'exit');
+  };
 }
 
 /**
