@@ -140,7 +140,13 @@ async function outvotedMaster(stage: Stage): Promise<void> {
   await send(first, batch);
   for (const broker of ground.brokers) await awaitQueueEnd(broker, batch.topic, batch.count);
   changeByte(first, batch.topic);
+  // The slave that compares first reports a fault, and is dropped until the other slave has outvoted the master. The master's
+  // report can come before that drop, so only the end of the slave's fault shows that the set's members are final.
+  const hasFaultySlave = async (): Promise<boolean> =>
+    (await Promise.all(slaves.map(reportOf))).some(({ fault }) => fault !== undefined);
+  await eventually('a slave finds that its log differs', hasFaultySlave);
   if (!(await awaitFault(stage, first, 'logDamaged'))) return;
+  await eventually('no slave reports a fault', async () => !(await hasFaultySlave()));
   await stage.awaitMembers(ground.brokers.length);
   for (const slave of slaves)
     findings.expect(logContains(slave, batch.topic), `${slave.name} has copied the master's changed byte`);
