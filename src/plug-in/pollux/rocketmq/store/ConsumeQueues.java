@@ -90,8 +90,11 @@ public final class ConsumeQueues {
   }
 
   /**
-   * The offset of the log at which the newest message of all queues ends. Only valid while the store loads. It is
-   * {@link LogReader#MISSING} before 5.3.4, because those releases dispatch nothing as they load after an orderly stop.
+   * The offset of the log at which the newest message of all queues ends. Only valid while the store loads. For a queue of
+   * batches, RocketMQ gives the start of that message instead, and such a queue ignores a message that is dispatched again.
+   *
+   * <p>The offset is {@link LogReader#MISSING} before 5.3.4. Releases up to 5.3.1 dispatch nothing as they load after an orderly stop,
+   * and the plug-in refuses 5.3.2 and 5.3.3.
    */
   long endInLogAtLoad() {
     try {

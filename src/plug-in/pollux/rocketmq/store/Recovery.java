@@ -12,7 +12,7 @@ import org.apache.rocketmq.store.DispatchRequest;
  * Keeps unconfirmed messages out of the consume queues while a starting broker loads its store, and adds the one confirmed message
  * that RocketMQ skips. For that time it takes the place of the store's dispatchers.
  *
- * <p>From 5.3.4 on, a broker that was stopped in order dispatches all messages after its queues' newest entry as it loads, confirmed or
+ * <p>From 5.3.2 on, a broker that was stopped in order dispatches all messages after its queues' newest entry as it loads, confirmed or
  * not, but skips the first of them. That message's queue then stays one entry short. As a master, the broker gives its next message an
  * index that the slaves already have, so the slaves never add that message to their queue.
  */
