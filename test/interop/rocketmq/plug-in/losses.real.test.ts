@@ -20,7 +20,13 @@ import {
   UNCONFIRMED_RETRIES,
 } from './losses/redeliveries.ts';
 import { refusedRedeliveries } from './losses/refused-writes.ts';
-import { LOCKED_STORE, LONG_RETRY_TOPICS, queuesBehind, TAIL_AT_ORDERLY_STOP } from './losses/restarts.ts';
+import {
+  LOCKED_STORE,
+  LONG_RETRY_TOPICS,
+  queuesBehind,
+  TAIL_AT_ORDERLY_STOP,
+  TAIL_OF_STOPPED_SLAVE,
+} from './losses/restarts.ts';
 import { QUICK_REDELIVERY, rowsOn, setPlan } from './losses/stage.ts';
 import {
   OFFSET_OF_DELETED_TOPIC,
@@ -115,7 +121,7 @@ testRows(
     ]),
     ...rowsOn(pairOnRocksDb, queuesBehind('rocksdb')),
     ...rowsOn(pairWithDoubleWrites, queuesBehind('both')),
-    ...rowsOn(quietThree, [REPLACED_IN_PADDING, ...ON_THREE_BROKERS]),
+    ...rowsOn(quietThree, [REPLACED_IN_PADDING, ...ON_THREE_BROKERS, TAIL_OF_STOPPED_SLAVE]),
     ...rowsOn(oldestPair, [
       PROMOTED_IN_PADDING,
       STORED_DURING_POP,

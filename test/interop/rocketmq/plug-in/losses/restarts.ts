@@ -1,7 +1,9 @@
 /** What a starting broker makes of the end of its log: of unconfirmed messages, and of those that its consume queues lack. */
+import { must } from '../../../../../src/core/primitives/assert.ts';
 import { eventually } from '../../../../support/eventually.ts';
+import { REPLICATION_PORT } from '../../broker.ts';
 import { holdRedelivery } from './redeliveries.ts';
-import { type Batch, extentOf, send, sendUnconfirmed } from './requests.ts';
+import { type Batch, extentOf, reportOf, send, sendUnconfirmed } from './requests.ts';
 import type { Stage, StagedRow } from './stage.ts';
 import { copyQueues, lockStore, logContains, storedConfirmOffset } from './store-files.ts';
 
@@ -39,7 +41,7 @@ async function startBoth(stage: Stage): Promise<void> {
   await stage.repair();
 }
 
-/** From 5.3.4 on, a broker that was stopped in order adds its unconfirmed messages to the queues as it starts, except for the first. */
+/** From 5.3.2 on, a broker that was stopped in order adds its unconfirmed messages to the queues as it starts, except for the first. */
 async function tailAtOrderlyStop(stage: Stage): Promise<void> {
   const { first, second } = stage;
   const topic = 'tail-at-orderly-stop';
@@ -60,6 +62,38 @@ async function tailAtOrderlyStop(stage: Stage): Promise<void> {
   await handler.awaitEach([earlier, unconfirmed, later]);
   handler.expectEach([earlier, later], 'messages with SEND_OK');
   handler.expectAll(unconfirmed, 'messages that the restarted master has kept in its log');
+}
+
+/** A slave has unconfirmed messages too, here because the master waits for its other slave. */
+async function tailAtOrderlyStopOfSlave(stage: Stage): Promise<void> {
+  const { first, second, ground } = stage;
+  const third = must(
+    ground.brokers.find((broker) => broker !== first && broker !== second),
+    'the set has three brokers',
+  );
+  const topic = 'tail-of-stopped-slave';
+  const earlier = { topic, name: 'earlier', count: 3 };
+  const unconfirmed = { topic, name: 'unconfirmed', count: 3 };
+  const later = { topic, name: 'later', count: 3 };
+  await stage.createTopic(topic);
+  await stage.onShortage('block');
+  await send(first, earlier);
+  await ground.sites.cut(first.name, third.name, { port: REPLICATION_PORT });
+  await sendUnconfirmed(first, unconfirmed);
+  const { logEnd } = await reportOf(first);
+  await eventually(
+    'the slave has the unconfirmed messages',
+    async () => (await reportOf(second)).logEnd >= logEnd,
+  );
+  await second.stop();
+  await stage.repair();
+  await stage.awaitWrites(first);
+  await send(first, later);
+  await stage.elect(second);
+  const handler = await stage.startHandler({ topic });
+  await handler.awaitEach([earlier, unconfirmed, later]);
+  handler.expectEach([earlier, later], 'messages with SEND_OK');
+  handler.expectAll(unconfirmed, 'messages that the master has confirmed late');
 }
 
 /**
@@ -154,6 +188,12 @@ export const TAIL_AT_ORDERLY_STOP: StagedRow = {
   name: 'tail-at-orderly-stop',
   what: 'a master that is stopped in order with unconfirmed messages skips no message, and neither does its successor',
   run: tailAtOrderlyStop,
+};
+
+export const TAIL_OF_STOPPED_SLAVE: StagedRow = {
+  name: 'tail-of-stopped-slave',
+  what: 'a slave that is stopped in order with unconfirmed messages skips no message once it is the master',
+  run: tailAtOrderlyStopOfSlave,
 };
 
 export const LOCKED_STORE: StagedRow = {
