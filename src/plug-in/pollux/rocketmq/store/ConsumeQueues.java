@@ -90,8 +90,8 @@ public final class ConsumeQueues {
   }
 
   /**
-   * The offset of the log at which the newest message of all queues ends. Only valid while the store loads. For a queue of
-   * batches, RocketMQ gives the start of that message instead, and such a queue ignores a message that is dispatched again.
+   * The offset of the log at which the newest message of all queues ends. Only valid while the store loads. If that message is in
+   * a {@code BatchConsumeQueue}, RocketMQ gives the message's start instead. Such a queue ignores a message that is dispatched twice.
    *
    * <p>The offset is {@link LogReader#MISSING} before 5.3.4. Releases up to 5.3.1 dispatch nothing as they load after an orderly stop,
    * and the plug-in refuses 5.3.2 and 5.3.3.

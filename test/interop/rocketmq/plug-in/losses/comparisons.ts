@@ -140,8 +140,8 @@ async function outvotedMaster(stage: Stage): Promise<void> {
   await send(first, batch);
   for (const broker of ground.brokers) await awaitQueueEnd(broker, batch.topic, batch.count);
   changeByte(first, batch.topic);
-  // The slave that compares first reports a fault, and is dropped until the other slave has outvoted the master. The master's
-  // report can come before that drop, so only the end of the slave's fault shows that the set's members are final.
+  // The slave that compares first reports a fault, and leaves the sync state set until both slaves have outvoted the master.
+  // The master can report its damage before that slave has left. So the test also waits for the end of the slave's fault.
   const hasFaultySlave = async (): Promise<boolean> =>
     (await Promise.all(slaves.map(reportOf))).some(({ fault }) => fault !== undefined);
   await eventually('a slave finds that its log differs', hasFaultySlave);
