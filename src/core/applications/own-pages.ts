@@ -45,7 +45,10 @@ export const pageRecordSchema = z.object({
   tierId: z.string().nullable(),
   /** `sinceIndex` changes when a node is replaced. */
   voters: z.array(z.object({ name: z.string(), sinceIndex: z.number() })),
-  /** The alerts of the replicated queue that are open at the receiver. */
+  /**
+   * The alerts of the replicated queue that are open at the receiver. One that still has `raised` may be open: its call
+   * was the next to be made.
+   */
   queued: z.array(keptNoticeSchema),
   /** The ids of the alerts that this node has resolved since then. */
   resolved: z.array(z.string()),
@@ -151,6 +154,10 @@ export class OwnPages {
     this.#pages.delete(keyOf(tierId, notice.alertId));
   }
 
+  forgetGuesses(): void {
+    for (const page of this.list()) if (page.kind === 'guessed') this.forget(page);
+  }
+
   /** Notes that the receiver has accepted this call. Returns false if the call is not one of these pages. */
   delivered({ event, notice, tierId }: WebhookCall): boolean {
     const page = this.#pages.get(keyOf(tierId ?? null, notice.alertId));
@@ -166,8 +173,19 @@ export class OwnPages {
 
   /** Notes that this node has delivered an alert of the replicated queue. It may never see the queue's record of that. */
   deliveredQueued(notice: Notice): void {
-    if (this.#queued.length < OWN_PAGE_LIMITS.queued && !this.#queued.some(({ id }) => id === notice.id))
-      this.#queued = [...this.#queued, notice];
+    this.#remember([...this.#queued.filter(({ id }) => id !== notice.id), { ...notice, raised: null }]);
+  }
+
+  /** Notes which alerts of the replicated queue the receiver has open, from a state that is not out of date. */
+  rememberQueue({ notices }: Pick<PagingState, 'notices'>): void {
+    const deliveredIds = new Set(this.#queued.flatMap(({ id, raised }) => (raised === null ? id : [])));
+    const ofOperators = [...notices.values()]
+      .filter(({ application }) => application === OPERATORS)
+      .map((notice) => (deliveredIds.has(notice.id) ? { ...notice, raised: null } : notice));
+    // A node records each call before it makes the next. So only the first waiting page can have arrived without a record.
+    const waitingPages = ofOperators.filter((notice) => notice.raised !== null && isPage(notice));
+    const first = sortedBy(waitingPages, ({ raised }) => raised?.order ?? 0).slice(0, 1);
+    this.#remember([...first, ...ofOperators.filter(({ raised }) => raised === null)]);
   }
 
   /**
@@ -178,9 +196,12 @@ export class OwnPages {
     for (const page of this.list())
       if (page.notice.cleared === null && isOfTier(page))
         this.resolveOnly('leftOpen', page.tierId, page.notice, wallMs);
-    // The new id keeps a receiver from taking the queue's own call for a copy, if the tier goes on after all.
+    // The new ids keep a receiver from taking a later call for a copy: the queue's own, if the tier goes on after all, or
+    // the one that follows a guess, if the page arrives after that guess.
     for (const notice of this.#queued)
-      this.resolveOnly('leftOpen', this.#tierId, { ...notice, id: `${notice.id} withdrawn` }, wallMs);
+      if (notice.raised === null)
+        this.resolveOnly('leftOpen', this.#tierId, { ...notice, id: `${notice.id} withdrawn` }, wallMs);
+      else this.resolveOnly('guessed', this.#tierId, { ...notice, id: `${notice.id} guessed` }, wallMs);
     this.#queued = [];
   }
 
@@ -197,7 +218,7 @@ export class OwnPages {
 
   /** Compares the record with a state that is up to date. */
   follow(state: PagingState, self: NodeName, wallMs: number): void {
-    const { tierId, members, notices } = state;
+    const { tierId, members } = state;
     const voters = [...members.values()]
       .filter(({ isLearner }) => !isLearner)
       .map(({ name, sinceIndex = 0 }) => ({ name, sinceIndex }));
@@ -212,10 +233,7 @@ export class OwnPages {
       this.#resolved.delete(pageId);
       if (notice !== undefined) this.open('reopened', tierId, `${notice.id} ${wallMs}`, notice);
     }
-    const delivered = [...notices.values()].filter(
-      ({ application, raised }) => application === OPERATORS && raised === null,
-    );
-    this.#queued = sortedBy(delivered, (notice) => Number(!isPage(notice))).slice(0, OWN_PAGE_LIMITS.queued);
+    this.rememberQueue(state);
     this.#tierId = tierId;
     this.#voters = voters;
   }
@@ -251,6 +269,10 @@ export class OwnPages {
     const predecessor = predecessors.at(-1);
     if (predecessor !== undefined && this.#voters.length < WHOLE_TIER && voters.length >= WHOLE_TIER)
       this.#guess(predecessor, REPLACEMENT_PAGE_ID, wallMs);
+  }
+
+  #remember(notices: PageRecord['queued']): void {
+    this.#queued = sortedBy(notices, (notice) => Number(!isPage(notice))).slice(0, OWN_PAGE_LIMITS.queued);
   }
 
   #guess(tierId: string | null, pageId: string, wallMs: number): void {

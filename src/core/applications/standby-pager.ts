@@ -61,6 +61,9 @@ const heardNodes = ({ nodes: { self, nodes } }: StandbyView): NodeName[] => [
   ...nodes.flatMap(({ node, state }) => (node === self || state === 'silent' ? [] : node)),
 ];
 
+const replacementIn = ({ nodeAlerts }: StandbyView): Pick<Alert, 'name' | 'message'> | undefined =>
+  nodeAlerts.find((alert) => isNamed(alert, 'tierReplaced'));
+
 export class StandbyPager {
   readonly #pages = new OperatorPages();
   readonly #own: OwnPages;
@@ -90,11 +93,11 @@ export class StandbyPager {
     const isolation = view.nodeAlerts.find((alert) =>
       isNamed(alert, 'noMajority', 'noLeader', 'nodeStalled'),
     );
-    const replaced = view.nodeAlerts.find((alert) => isNamed(alert, 'tierReplaced'));
+    const replaced = replacementIn(view);
     const isCurrent = view.isCurrent && isolation === undefined && replaced === undefined;
-    this.#currentSinceMs = isCurrent ? Math.min(this.#currentSinceMs, now.monotonicMs) : Infinity;
     if (replaced !== undefined) this.#pageForReplacement(pageText(replaced, undefined), view, now);
     else if (isolation !== undefined) this.#pageForIsolation(isolation, view, now);
+    this.#currentSinceMs = isCurrent ? Math.min(this.#currentSinceMs, now.monotonicMs) : Infinity;
     if (isCurrent) {
       this.#withoutMajoritySinceMs = Infinity;
       this.#answerPredecessor(view, now);
@@ -102,6 +105,7 @@ export class StandbyPager {
       this.#reviewOwnPages(view, now);
       this.#pageForUnqueued(view, now);
     }
+    if (view.isChat) this.#own.forgetGuesses();
     // A node whose state is out of date would repeat calls that were delivered long ago.
     const overdue = isCurrent ? this.#overdueCalls(view, now) : [];
     // A receiver may refuse to resolve a page that it does not know. That must hold up no other call.
@@ -130,15 +134,18 @@ export class StandbyPager {
   }
 
   /**
-   * Called before the node's process ends. The last node of a replaced tier resolves that tier's page, because it is not
-   * meant to run again. Returns whether the process should wait, and ask again.
+   * Called before the node's process ends. A node of a replaced tier is not meant to run again, so it resolves that tier's
+   * pages first, and the last node also resolves `tierReplaced`. Returns whether the process should wait, and ask again.
    */
   stop(view: StandbyView, { monotonicMs, wallMs }: Instant): boolean {
     this.#stoppingSinceMs ??= monotonicMs;
+    const isReplaced = replacementIn(view) !== undefined;
+    // The node may have met the successor since the last call of `calls`.
+    if (isReplaced) this.#resolveReplacedTier(view, wallMs);
     const page = this.#own
       .list()
       .find(({ kind, notice }) => kind === 'ofNode' && isNamed(notice, 'tierReplaced'));
-    if (page === undefined) return false;
+    if (page === undefined) return isReplaced && this.#own.calls().length > 0;
     if (heardNodes(view).length === 1) this.#own.resolve(page, wallMs);
     // Another node will resolve the page. If this node is started again after that, it has to page anew.
     else if (monotonicMs - this.#stoppingSinceMs >= STANDBY_TIMES.othersStoppedMs) this.#own.forget(page);
@@ -162,13 +169,21 @@ export class StandbyPager {
     return this.#own.list().some(({ notice }) => isNamed(notice, name) && notice.cleared === null);
   }
 
-  /** The nodes of a replaced tier resolve its pages, because its successor does not know them, and open one together. */
-  #pageForReplacement(message: string, { state }: StandbyView, { wallMs }: Instant): void {
+  /** The nodes of a replaced tier resolve its pages, because its successor does not know them. */
+  #resolveReplacedTier({ state }: StandbyView, wallMs: number): void {
+    // A state that was up to date at the last call has what the leader has paged since then.
+    if (this.#currentSinceMs !== Infinity) this.#own.rememberQueue(state);
+    this.#currentSinceMs = Infinity;
     this.#own.endTier(({ notice }) => !isNamed(notice, 'tierReplaced'), wallMs);
     this.#own.noteSuccessor(state);
+  }
+
+  /** The nodes of a replaced tier open one page together, in place of all that their tier has open. */
+  #pageForReplacement(message: string, view: StandbyView, { wallMs }: Instant): void {
+    this.#resolveReplacedTier(view, wallMs);
     if (this.#stoppingSinceMs !== null || this.#hasOpenPage('tierReplaced')) return;
     const page = tierPage(REPLACEMENT_PAGE_ID, message, wallMs);
-    this.#own.open('ofNode', state.tierId, `${page.alertId} ${wallMs}`, page);
+    this.#own.open('ofNode', view.state.tierId, `${page.alertId} ${wallMs}`, page);
   }
 
   #pageForIsolation(isolation: Pick<Alert, 'name' | 'message'>, view: StandbyView, now: Instant): void {
@@ -197,7 +212,6 @@ export class StandbyPager {
         case 'ofNode':
           // A node that was cut off from the receiver too must not wake anybody when it returns.
           if (raised === null) this.#own.resolve(page, now.wallMs);
-          else if (view.isChat) this.#own.forget(page);
           else this.#own.resolveOnly('guessed', page.tierId, page.notice, now.wallMs);
           break;
         case 'unqueued':
@@ -212,7 +226,6 @@ export class StandbyPager {
           if (queued.has(alertId) && page.tierId === view.state.tierId) this.#own.forget(page);
           break;
         case 'guessed':
-          if (view.isChat) this.#own.forget(page);
           break;
       }
     }

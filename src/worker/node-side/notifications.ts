@@ -45,7 +45,7 @@ export type OperatorAlerts = {
   readonly pageStore?: PageStore;
 };
 
-/** How long a stopping node waits for the receiver to accept its last call. The whole stop may take 5 s. */
+/** How long a stopping node waits for the receiver to accept its last calls. The whole stop may take 5 s. */
 const LAST_CALL = { withinMs: 4_000, lookEveryMs: 100 } as const;
 
 /** Returns whether the replicated queue has recorded all these calls as delivered. */
@@ -89,7 +89,7 @@ export class StandbySide {
     this.#save();
   }
 
-  /** Gives the worker a moment for the call with which the last node of a replaced tier resolves that tier's page. */
+  /** Gives the worker a moment for the calls with which a node of a replaced tier resolves that tier's pages. */
   async beforeStop(): Promise<void> {
     if (!this.#operators.tellsOperators) return;
     const deadline = AbortSignal.timeout(LAST_CALL.withinMs);

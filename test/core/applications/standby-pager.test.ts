@@ -33,6 +33,8 @@ class PagedTier {
   reachReceiver = ['a', 'b', 'w'];
   withoutMajority: string[] = [];
   leaderQueues = true;
+  /** Whether the queue commits that a call was delivered. */
+  recordsDeliveries = true;
   lastIndex = 7;
   replaced: string[] = [];
   down: string[] = [];
@@ -55,6 +57,12 @@ class PagedTier {
   restart(name: string): void {
     const saved = JSON.stringify(this.pagers.get(nodeName(name))?.record());
     this.pagers.set(nodeName(name), new StandbyPager(pageRecordSchema.parse(JSON.parse(saved))));
+  }
+
+  /** An orderly stop, which takes as long as the node asks for. */
+  stop(name: string): void {
+    while (this.pagers.get(nodeName(name))?.stop(this.viewOf(nodeName(name)), this.now)) this.run(1);
+    this.down.push(name);
   }
 
   viewOf(self: NodeName): StandbyView {
@@ -106,7 +114,8 @@ class PagedTier {
         const incident = `${call.tierId ?? state.tierId} ${call.notice.alertId}`;
         if (call.event === 'raised') this.open.add(incident);
         else this.open.delete(incident);
-        ledger.apply({ type: 'notice.delivered', id: call.notice.id, event: call.event });
+        if (this.recordsDeliveries)
+          ledger.apply({ type: 'notice.delivered', id: call.notice.id, event: call.event });
       }
       return calls.map(({ event, notice }) => `${self} ${event} ${notice.name}`);
     });
@@ -251,10 +260,6 @@ test('the survivor of a recovery resolves the pages of the old tier, under the k
 
 test('a replaced tier resolves its pages, and its last node resolves the page about that when it stops', () => {
   const tier = new PagedTier();
-  const stop = (name: string): void => {
-    while (tier.pagers.get(nodeName(name))?.stop(tier.viewOf(nodeName(name)), tier.now)) tier.run(1);
-    tier.down.push(name);
-  };
   tier.alerts = [full];
   tier.run(5);
   tier.down = ['b'];
@@ -262,13 +267,80 @@ test('a replaced tier resolves its pages, and its last node resolves the page ab
   tier.run(5);
   tier.restart('a');
   assert.deepEqual(tier.run(5), []);
-  stop('a');
+  tier.stop('a');
   assert.deepEqual([...tier.open], ['old tierReplaced/tier']);
-  stop('w');
+  tier.stop('w');
   assert.deepEqual([...tier.open], []);
   tier.restart('a');
   tier.down = ['b', 'w'];
   assert.deepEqual(tier.run(5), ['a raised tierReplaced']);
+});
+
+/** Returns a tier whose leader has just delivered a page. Only the nodes in `running` go on. */
+function justPaged(running: readonly string[], settings: Partial<PagedTier> = {}): PagedTier {
+  const tier = Object.assign(new PagedTier(), settings);
+  tier.run(1);
+  tier.alerts = [full];
+  while (tier.open.size === 0) tier.run(1);
+  tier.down = NODES.map(({ node }) => node).filter((node) => !running.includes(node));
+  return tier;
+}
+
+test('a node that is stopped as soon as its tier is replaced resolves the pages first', () => {
+  const tier = justPaged(['a']);
+  tier.replaced = ['a'];
+  tier.stop('a');
+  assert.deepEqual([...tier.open], []);
+});
+
+test('a follower of a replaced tier resolves a page that was queued after its last look at the queue', () => {
+  const tier = new PagedTier();
+  tier.run(1);
+  tier.down = ['b', 'w'];
+  tier.alerts = [full];
+  while (tier.open.size === 0) tier.run(1);
+  tier.down = ['a', 'b'];
+  tier.replaced = ['w'];
+  tier.run(1);
+  assert.deepEqual([...tier.open], ['old tierReplaced/tier']);
+});
+
+test('a node resolves a page that it has delivered, although the queue has no record of that', () => {
+  const tier = justPaged(['a'], { recordsDeliveries: false, isChat: true });
+  tier.reachReceiver = [];
+  tier.run(1);
+  tier.reachReceiver = ['a'];
+  tier.replaced = ['a'];
+  assert.deepEqual(tier.run(5), ['a raised tierReplaced', 'a cleared masterFull']);
+});
+
+test('a replaced tier resolves the page that a lost leader may have delivered, but tells no chat', () => {
+  for (const isChat of [false, true]) {
+    const tier = justPaged(['w'], { recordsDeliveries: false, isChat });
+    tier.replaced = ['w'];
+    assert.deepEqual(tier.run(5), ['w raised tierReplaced', ...(isChat ? [] : ['w cleared masterFull'])]);
+  }
+});
+
+test('the survivor of a recovery resolves the page that the lost leader may have delivered', () => {
+  const tier = justPaged(['b'], { recordsDeliveries: false });
+  Object.assign(tier.ledger.store, { tierId: 'new', predecessors: ['old'] });
+  tier.ledger.store.notices.clear();
+  tier.alerts = [];
+  tier.restart('b');
+  tier.run(2);
+  assert.deepEqual([...tier.open], []);
+});
+
+test('of the pages that still wait, a replaced tier resolves only the first, because its successor may have the others open', () => {
+  const tier = new PagedTier();
+  tier.reachReceiver = [];
+  tier.alerts = [alertOf('masterless', full.subject, 'No master.', 0), full];
+  tier.run(20);
+  tier.down = ['b', 'w'];
+  tier.replaced = ['a'];
+  tier.reachReceiver = ['a'];
+  assert.deepEqual(tier.run(5), ['a raised tierReplaced', 'a cleared masterFull']);
 });
 
 test("a tier raises its pages again, once, after another tier's node may have resolved them", () => {
