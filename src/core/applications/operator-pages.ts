@@ -13,8 +13,8 @@ import { PAGE_TIMES, PROMISED } from '../primitives/paging-times.ts';
 
 const SUBJECTS_NAMED = 3;
 
-/** Whether the nodes are still finding out if an IDC is lost, and if the line between the IDCs is cut. */
-type Doubts = { readonly idc: boolean; readonly line: boolean };
+/** Whether the nodes are still finding out if an IDC is lost, if the line between the IDCs is cut, and if a successor runs. */
+type Doubts = { readonly idc: boolean; readonly line: boolean; readonly successor: boolean };
 
 export class OperatorPages {
   /** By alert id: the last `causedBy` that the alert had, and until when the alert is withheld if that cause ends. */
@@ -40,6 +40,7 @@ export class OperatorPages {
     const doubts = {
       idc: isYoung('nodeSilent', PAGE_TIMES.idcJudgedMs),
       line: isYoung('nodeLinkCut', PAGE_TIMES.lineJudgedMs),
+      successor: isYoung('otherTier', PAGE_TIMES.successorJudgedMs),
     };
     // When a lost IDC or the line is back, its servers need a while to catch up. Meanwhile the alerts that the failure had caused are
     // still not sent to the operators.
@@ -77,6 +78,8 @@ function waitMsOf(alert: Alert, doubts: Doubts): number {
   // Every restart of a server or a node raises some warnings for a moment.
   if (!isCritical(alert)) return PROMISED.warningMs;
   if (hasConsequences(alert)) return pageDelayMsOf(alert);
+  // If a successor runs, this server is the rightful master, and `tierReplaced` is the one page for all groups.
+  if (doubts.successor && isNamed(alert, 'secondMaster')) return PAGE_TIMES.successorJudgedMs;
   const passesMs = passesByItselfMs(alert);
   if (!mayFollowLostIdc(alert)) return passesMs;
   const isInDoubt = doubts.idc || (doubts.line && mayFollowCutLine(alert));

@@ -94,6 +94,8 @@ export const PAGE_TIMES = {
   lineJudgedMs: LONGEST_HOLD_MS + CONFIRMED_MS,
   /** While an IDC or the line is being judged, an alert that its failure could explain waits for this time. */
   causeJudgedMs: LONGEST_HOLD_MS,
+  /** Once a node has read a successor's mark on a server, it learns within this time whether that successor runs. */
+  successorJudgedMs: NOTICED_MS + CONFIRMED_MS,
   /** After every election, even a planned one, the new master is the only broker in sync until its slave has joined. */
   slaveFollowsMs: LONGEST_HOLD_MS,
   /** A burst or one large value can keep a healthy master busy. With the time to raise `masterBusy`, this is an outage. */
