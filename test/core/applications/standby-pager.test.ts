@@ -20,7 +20,8 @@ import { ledgerWith } from './owner-fixture.ts';
 
 const LEADER = nodeName('a');
 const NODES = [LEADER, nodeName('b'), nodeName('w')].map((node) => ({ node, state: 'up' }));
-const full = alertOf('masterFull', aboutGroup(parseGroupKey('main/orders')), 'Writes are refused.', 0);
+const ORDERS = aboutGroup(parseGroupKey('main/orders'));
+const full = alertOf('masterFull', ORDERS, 'Writes are refused.', 0);
 
 class PagedTier {
   readonly ledger = ledgerWith({});
@@ -335,7 +336,7 @@ test('the survivor of a recovery resolves the page that the lost leader may have
 test('of the pages that still wait, a replaced tier resolves only the first, because its successor may have the others open', () => {
   const tier = new PagedTier();
   tier.reachReceiver = [];
-  tier.alerts = [alertOf('masterless', full.subject, 'No master.', 0), full];
+  tier.alerts = [alertOf('takesNoWrites', ORDERS, 'No writes.', 0), full];
   tier.run(20);
   tier.down = ['b', 'w'];
   tier.replaced = ['a'];
