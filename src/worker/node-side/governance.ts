@@ -260,8 +260,14 @@ export class Governance implements GovernancePort {
   }
 
   /** Called at an orderly stop, while the node still hears its peers. */
-  beforeStop(): Promise<void> {
-    return this.#standby.beforeStop();
+  async beforeStop(): Promise<void> {
+    const alerts = await this.#standby.beforeStop();
+    if (alerts.length > 0)
+      this.#ports.log(
+        'warn',
+        { event: 'webhook.leftOpen', alerts: alerts.join(', ') },
+        "This node stops before the operators' receiver has accepted the calls that resolve these pages. Start the node again with its data directory, or close the incidents by hand.",
+      );
   }
 
   async close(): Promise<void> {

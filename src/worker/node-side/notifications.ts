@@ -28,6 +28,8 @@ export type NotificationCalls = {
   standbyCalls(receiver: ReceiverTraits): {
     readonly tierId: string | null;
     readonly calls: readonly WebhookCall[];
+    /** The node's process is about to end, and waits only a moment for these calls. */
+    readonly isStopping: boolean;
   };
   /** Records such calls, and returns whether the replicated queue has the record too. */
   standbyDelivered(calls: readonly WebhookCall[]): Promise<boolean>;
@@ -70,6 +72,7 @@ export class StandbySide {
   readonly #operators: OperatorAlerts;
   readonly #pager: StandbyPager;
   #receiver: ReceiverTraits = { gapMs: 0, isChat: false };
+  #isStopping = false;
 
   constructor(side: Side, operators: OperatorAlerts) {
     this.#side = side;
@@ -89,14 +92,25 @@ export class StandbySide {
     this.#save();
   }
 
-  /** Gives the worker a moment for the calls with which a node of a replaced tier resolves that tier's pages. */
-  async beforeStop(): Promise<void> {
-    if (!this.#operators.tellsOperators) return;
+  isStopping(): boolean {
+    return this.#isStopping;
+  }
+
+  /**
+   * Gives the worker a moment for the calls with which a node of a replaced tier resolves that tier's pages. Returns the
+   * ids of the pages that are still to be resolved after that time.
+   */
+  async beforeStop(): Promise<string[]> {
+    if (!this.#operators.tellsOperators) return [];
+    this.#isStopping = true;
     const deadline = AbortSignal.timeout(LAST_CALL.withinMs);
-    while (this.#pager.stop(this.#view(), this.#side.clock.now()) && !deadline.aborted) {
+    while (this.#pager.stop(this.#view(), this.#side.clock.now())) {
+      if (deadline.aborted)
+        return this.#pager.record().pages.flatMap(({ notice }) => (notice.cleared ? notice.alertId : []));
       this.#save();
       await sleep(LAST_CALL.lookEveryMs);
     }
+    return [];
   }
 
   #save(): void {
@@ -159,7 +173,11 @@ export function notificationCalls(
       if (!(await record(nodeApi, calls)) || !leads()) return [];
       return nextCalls(nodeApi.state(), clock.now().wallMs, alerts).get(receiver) ?? [];
     },
-    standbyCalls: (receiver) => ({ tierId: nodeApi.state().tierId, calls: standby.calls(receiver) }),
+    standbyCalls: (receiver) => ({
+      tierId: nodeApi.state().tierId,
+      calls: standby.calls(receiver),
+      isStopping: standby.isStopping(),
+    }),
     async standbyDelivered(calls) {
       standby.delivered(calls);
       // The end of `noMajority` is not in the queue, but its record lengthens the log. So the next loss is no copy.

@@ -34,7 +34,9 @@ export class StandbyNotifier implements Feature {
     if (webhook === null) return;
     this.#deliveries.tick();
     await this.#deliveries.serve(new Map([[OPERATORS, { webhook, application: null }]]), async () => {
-      const { tierId, calls } = await node.standbyCalls(this.#receiver);
+      const { tierId, calls, isStopping } = await node.standbyCalls(this.#receiver);
+      // The backoff after a failed call could outlast the process.
+      if (isStopping) this.#deliveries.forgetFailures();
       return { tierId, calls: new Map(calls.length === 0 ? [] : [[OPERATORS, calls]]) };
     });
   }
