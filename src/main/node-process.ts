@@ -420,6 +420,9 @@ function transportOf(
     onOtherTier: (node, { rank }) => {
       if (rank !== undefined) runtime().input({ kind: 'otherTier', node, rank });
     },
+    onDialledByOtherTier: ({ tierId }) => {
+      if (tierId !== null) runtime().input({ kind: 'dialledByOtherTier', tierId });
+    },
     release: polluxVersion(),
     guard: guards.ofPeers(),
     logger,

@@ -46,8 +46,8 @@ export const pageRecordSchema = z.object({
   /** `sinceIndex` changes when a node is replaced. */
   voters: z.array(z.object({ name: z.string(), sinceIndex: z.number() })),
   /**
-   * The alerts of the replicated queue that are open at the receiver. One that still has `raised` may be open: its call
-   * was the next to be made.
+   * The alerts of the replicated queue that the receiver may have open. `raised` is null if the alert is known to be
+   * delivered. Otherwise the alert was the next to be sent.
    */
   queued: z.array(keptNoticeSchema),
   /** The ids of the alerts that this node has resolved since then. */
@@ -176,18 +176,6 @@ export class OwnPages {
     this.#remember([...this.#queued.filter(({ id }) => id !== notice.id), { ...notice, raised: null }]);
   }
 
-  /** Notes which alerts of the replicated queue the receiver has open, from a state that is not out of date. */
-  rememberQueue({ notices }: Pick<PagingState, 'notices'>): void {
-    const deliveredIds = new Set(this.#queued.flatMap(({ id, raised }) => (raised === null ? id : [])));
-    const ofOperators = [...notices.values()]
-      .filter(({ application }) => application === OPERATORS)
-      .map((notice) => (deliveredIds.has(notice.id) ? { ...notice, raised: null } : notice));
-    // A node records each call before it makes the next. So only the first waiting page can have arrived without a record.
-    const waitingPages = ofOperators.filter((notice) => notice.raised !== null && isPage(notice));
-    const first = sortedBy(waitingPages, ({ raised }) => raised?.order ?? 0).slice(0, 1);
-    this.#remember([...first, ...ofOperators.filter(({ raised }) => raised === null)]);
-  }
-
   /**
    * Resolves all that the tier has open, because the tier has ended. What it has not delivered yet is out of date, and is
    * not raised.
@@ -196,8 +184,8 @@ export class OwnPages {
     for (const page of this.list())
       if (page.notice.cleared === null && isOfTier(page))
         this.resolveOnly('leftOpen', page.tierId, page.notice, wallMs);
-    // The new ids keep a receiver from taking a later call for a copy: the queue's own, if the tier goes on after all, or
-    // the one that follows a guess, if the page arrives after that guess.
+    // A receiver drops a call whose id it has seen. So these calls differ in their ids from the queue's own, which is made
+    // if the tier goes on after all. A guess has a third id, because it may overtake the page and has to be repeated then.
     for (const notice of this.#queued)
       if (notice.raised === null)
         this.resolveOnly('leftOpen', this.#tierId, { ...notice, id: `${notice.id} withdrawn` }, wallMs);
@@ -212,8 +200,16 @@ export class OwnPages {
         this.#resolved.add(pageId);
   }
 
-  noteSuccessor({ successor }: PagingState): void {
-    this.#successorId = successor?.rank.id ?? this.#successorId;
+  /** Once the stop for a successor is committed, the queue is final. It may have alerts that this node has not seen yet. */
+  noteSuccessor(state: PagingState): void {
+    const successorId = state.successor?.rank.id ?? this.#successorId;
+    if (successorId === this.#successorId) return;
+    this.#successorId = successorId;
+    const unresolved = this.#mayBeOpen(state).filter(
+      (notice) =>
+        !this.#resolved.has(notice.alertId) && !this.#pages.has(keyOf(this.#tierId, notice.alertId)),
+    );
+    this.#remember([...this.#queued, ...unresolved]);
   }
 
   /** Compares the record with a state that is up to date. */
@@ -233,7 +229,7 @@ export class OwnPages {
       this.#resolved.delete(pageId);
       if (notice !== undefined) this.open('reopened', tierId, `${notice.id} ${wallMs}`, notice);
     }
-    this.rememberQueue(state);
+    this.#remember(this.#mayBeOpen(state));
     this.#tierId = tierId;
     this.#voters = voters;
   }
@@ -269,6 +265,18 @@ export class OwnPages {
     const predecessor = predecessors.at(-1);
     if (predecessor !== undefined && this.#voters.length < WHOLE_TIER && voters.length >= WHOLE_TIER)
       this.#guess(predecessor, REPLACEMENT_PAGE_ID, wallMs);
+  }
+
+  /** The alerts of the replicated queue that the receiver has open, or may have. */
+  #mayBeOpen({ notices }: PagingState): Notice[] {
+    const deliveredIds = new Set(this.#queued.flatMap(({ id, raised }) => (raised === null ? id : [])));
+    const ofOperators = [...notices.values()]
+      .filter(({ application }) => application === OPERATORS)
+      .map((notice) => (deliveredIds.has(notice.id) ? { ...notice, raised: null } : notice));
+    // A node records each call before it makes the next. So only the first waiting page can have arrived without a record.
+    const waitingPages = ofOperators.filter((notice) => notice.raised !== null && isPage(notice));
+    const first = sortedBy(waitingPages, ({ raised }) => raised?.order ?? 0).slice(0, 1);
+    return [...first, ...ofOperators.filter(({ raised }) => raised === null)];
   }
 
   #remember(notices: PageRecord['queued']): void {

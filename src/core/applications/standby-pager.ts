@@ -95,9 +95,9 @@ export class StandbyPager {
     );
     const replaced = replacementIn(view);
     const isCurrent = view.isCurrent && isolation === undefined && replaced === undefined;
+    this.#currentSinceMs = isCurrent ? Math.min(this.#currentSinceMs, now.monotonicMs) : Infinity;
     if (replaced !== undefined) this.#pageForReplacement(pageText(replaced, undefined), view, now);
     else if (isolation !== undefined) this.#pageForIsolation(isolation, view, now);
-    this.#currentSinceMs = isCurrent ? Math.min(this.#currentSinceMs, now.monotonicMs) : Infinity;
     if (isCurrent) {
       this.#withoutMajoritySinceMs = Infinity;
       this.#answerPredecessor(view, now);
@@ -140,7 +140,7 @@ export class StandbyPager {
   stop(view: StandbyView, { monotonicMs, wallMs }: Instant): boolean {
     this.#stoppingSinceMs ??= monotonicMs;
     const isReplaced = replacementIn(view) !== undefined;
-    // The node may have met the successor since the last call of `calls`.
+    // The node may have met the successor only since the worker's last tick.
     if (isReplaced) this.#resolveReplacedTier(view, wallMs);
     const page = this.#own
       .list()
@@ -152,12 +152,16 @@ export class StandbyPager {
     return true;
   }
 
-  /** Returning nodes of the replaced tier resolve its pages. Only PagerDuty can tell those from this tier's own. */
+  /**
+   * Returning nodes of the replaced tier resolve its pages. Only PagerDuty can tell those from this tier's own. So this
+   * tier raises its pages again soon after it meets those nodes, and once more when they are gone, because they may have
+   * reached the receiver late.
+   */
   #answerPredecessor({ meetsPredecessor, state }: StandbyView, { monotonicMs }: Instant): void {
     if (meetsPredecessor) this.#raiseAgainMs ??= monotonicMs + STANDBY_TIMES.caughtUpMs;
-    else if (this.#raiseAgainMs === Infinity) this.#raiseAgainMs = null;
+    else if (this.#raiseAgainMs === Infinity) this.#raiseAgainMs = monotonicMs;
     if (this.#raiseAgainMs === null || monotonicMs < this.#raiseAgainMs) return;
-    this.#raiseAgainMs = Infinity;
+    this.#raiseAgainMs = meetsPredecessor ? Infinity : null;
     this.#own.raiseAgain(state);
   }
 
@@ -171,11 +175,8 @@ export class StandbyPager {
 
   /** The nodes of a replaced tier resolve its pages, because its successor does not know them. */
   #resolveReplacedTier({ state }: StandbyView, wallMs: number): void {
-    // A state that was up to date at the last call has what the leader has paged since then.
-    if (this.#currentSinceMs !== Infinity) this.#own.rememberQueue(state);
-    this.#currentSinceMs = Infinity;
-    this.#own.endTier(({ notice }) => !isNamed(notice, 'tierReplaced'), wallMs);
     this.#own.noteSuccessor(state);
+    this.#own.endTier(({ notice }) => !isNamed(notice, 'tierReplaced'), wallMs);
   }
 
   /** The nodes of a replaced tier open one page together, in place of all that their tier has open. */

@@ -30,10 +30,15 @@ export class Replacement {
 
   /** Takes the authenticated rank of another tier that runs. This tier stops if that tier succeeds it. */
   meet(other: Successor, nowMs: number): void {
-    if (this.#state().predecessors.includes(other.rank.id)) this.#predecessorMetMs = nowMs;
+    this.noteRunning(other.rank.id, nowMs);
     if (!isSucceededBy(this.#state(), other.rank)) return;
     this.#met = other;
     this.#metMs = nowMs;
+  }
+
+  /** Notes that a node of another tier runs. Unlike {@link meet}, this never stops this tier. */
+  noteRunning(tierId: string, nowMs: number): void {
+    if (this.#state().predecessors.includes(tierId)) this.#predecessorMetMs = nowMs;
   }
 
   /** Whether a node of a tier that this one has replaced runs, and reaches this node. */

@@ -414,6 +414,9 @@ export class NodeLoop {
           now.monotonicMs,
         );
         return;
+      case 'dialledByOtherTier':
+        this.#coordinator.replacement.noteRunning(input.tierId, now.monotonicMs);
+        return;
       case 'handOver':
         this.#handOver(now);
         return;

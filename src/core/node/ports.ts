@@ -147,6 +147,8 @@ export type NodeInput =
   | { readonly kind: 'stalled'; readonly stalledMs: number }
   /** A node of another tier has answered at the address of the member `node`, and has proven the peer secret. */
   | { readonly kind: 'otherTier'; readonly node: NodeName; readonly rank: TierRank }
+  /** A node of another tier has dialled this node, and has proven the peer secret. */
+  | { readonly kind: 'dialledByOtherTier'; readonly tierId: string }
   /** Transfer leadership before a planned stop. */
   | { readonly kind: 'handOver' }
   /** Marks the end of a batch: the loop has received every input that was queued when it asked for `settle`. */

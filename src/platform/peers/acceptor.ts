@@ -18,6 +18,7 @@ import { type AnswerTimes, pongFrame } from './answer-times.ts';
 import { openPeerConnection, type PeerConnection, type PeerTiming } from './connection.ts';
 import { bareFrame, FRAME, frameOf, jsonFrame } from './frames.ts';
 import {
+  areOfTwoTiers,
   type Hello,
   isProof,
   objectionTo,
@@ -53,6 +54,8 @@ type PeerAcceptorOptions = {
   /** Why this node must not talk to the process that has sent this hello, if there is a reason. */
   readonly objection: (theirs: Hello) => PeerRefusal | null;
   readonly onAdmitted: (theirs: Hello) => void;
+  /** Called when a node of another tier has proven the secret. That node is refused. */
+  readonly onOtherTier: (theirs: Hello) => void;
   /** True for an IP address at which this node dials a peer. */
   readonly isPeerHost: (host: string) => boolean;
   readonly guard: PeerGuard | undefined;
@@ -246,6 +249,7 @@ export class PeerAcceptor {
     const { node, instance } = theirs;
     const former = this.#ready.get(node);
     const isHeard = former !== undefined && nowMs() - former.heardMs < timing.silenceMs;
+    if (areOfTwoTiers(own, theirs)) this.#options.onOtherTier(theirs);
     let objection = objectionTo(own, theirs);
     if (objection === null && theirs.to !== own.node) objection = 'otherNode';
     objection ??= this.#options.objection(theirs);

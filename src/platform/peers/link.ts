@@ -361,7 +361,13 @@ export class PeerLink {
     const hellos = { dialler: stage.hello, acceptor: stage.theirHello };
     const binding = connection.channelBinding();
     const isProven = isProof(payload, proofOf(secret, 'acceptor', hellos, binding));
-    if (isProven && areOfTwoTiers(hello(), stage.theirs)) this.#options.onOtherTier?.(stage.theirs);
+    const proof = frameOf([Buffer.from([FRAME.proof]), proofOf(secret, 'dialler', hellos, binding)]);
+    if (isProven && areOfTwoTiers(hello(), stage.theirs)) {
+      this.#options.onOtherTier?.(stage.theirs);
+      // Both sides refuse the connection. The proof is still sent, because a recovered tier dials no former node, and has
+      // no other way to learn that one runs.
+      connection.write([proof]);
+    }
     const objection = !isProven
       ? 'wrongSecret'
       : (objectionTo(hello(), stage.theirs) ??
@@ -371,7 +377,7 @@ export class PeerLink {
       connection.refuse(objection, toldCode(objection, stage.theirs));
       return;
     }
-    connection.write([frameOf([Buffer.from([FRAME.proof]), proofOf(secret, 'dialler', hellos, binding)])]);
+    connection.write([proof]);
     this.#stage = { kind: 'awaitingWelcome', theirs: stage.theirs };
   }
 

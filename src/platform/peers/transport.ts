@@ -44,11 +44,13 @@ export type TcpTransportOptions = {
     /** Called when a peer says that this node was removed or replaced. */
     readonly onRetired: (saidBy: NodeName) => void;
   };
-  /**
-   * Called when this node dials a peer, and a node of another tier proves the secret there. Incoming connections never
-   * count, because a rehearsal with copies of the configuration files dials the production nodes.
-   */
+  /** Called when this node dials a peer, and a node of another tier proves the secret there. */
   readonly onOtherTier?: (peer: NodeName, theirs: Hello) => void;
+  /**
+   * Called when a node of another tier dials this one, and proves the secret. That must never stop this tier, because a
+   * rehearsal with copies of the configuration files dials the production nodes.
+   */
+  readonly onDialledByOtherTier?: (theirs: Hello) => void;
   /** The peer secret, which is the same on all nodes. It should have at least 16 random bytes. */
   readonly secret: string;
   readonly tls?: PeerTls | null;
@@ -165,6 +167,7 @@ class Transport implements TcpTransport {
         this.#roster.heard(theirs);
         this.#adjustLinks();
       },
+      onOtherTier: (theirs) => options.onDialledByOtherTier?.(theirs),
       isPeerHost: (host) => [...this.#links.values()].some((link) => link.isAt(host)),
       answerTimes: () => ownAnswerTimes(this.#links),
       nowMs: () => performance.now(),

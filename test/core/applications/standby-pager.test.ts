@@ -8,6 +8,7 @@ import { callKey, NoticeWatch, nextCalls, OPERATORS } from '../../../src/core/ap
 import { pageRecordSchema } from '../../../src/core/applications/own-pages.ts';
 import { StandbyPager, type StandbyView } from '../../../src/core/applications/standby-pager.ts';
 import {
+  epoch,
   type NodeName,
   nodeName,
   parseGroupKey,
@@ -22,6 +23,8 @@ const LEADER = nodeName('a');
 const NODES = [LEADER, nodeName('b'), nodeName('w')].map((node) => ({ node, state: 'up' }));
 const ORDERS = aboutGroup(parseGroupKey('main/orders'));
 const full = alertOf('masterFull', ORDERS, 'Writes are refused.', 0);
+
+const SUCCESSOR = { rank: { id: 'new', origin: 'old', epoch: epoch(9) }, provenBy: 'node b' };
 
 class PagedTier {
   readonly ledger = ledgerWith({});
@@ -302,8 +305,18 @@ test('a follower of a replaced tier resolves a page that was queued after its la
   while (tier.open.size === 0) tier.run(1);
   tier.down = ['a', 'b'];
   tier.replaced = ['w'];
-  tier.run(1);
-  assert.deepEqual([...tier.open], ['old tierReplaced/tier']);
+  tier.ledger.store.successor = SUCCESSOR;
+  assert.deepEqual(tier.run(5), ['w raised tierReplaced', 'w cleared masterFull']);
+  tier.restart('w');
+  assert.deepEqual(tier.run(5), []);
+});
+
+test('a node resolves a page once, if it meets the successor before that is committed', () => {
+  const tier = justPaged(['a']);
+  tier.replaced = ['a'];
+  assert.deepEqual(tier.run(5), ['a raised tierReplaced', 'a cleared masterFull']);
+  tier.ledger.store.successor = SUCCESSOR;
+  assert.deepEqual(tier.run(5), []);
 });
 
 test('a node resolves a page that it has delivered, although the queue has no record of that', () => {
@@ -344,11 +357,13 @@ test('of the pages that still wait, a replaced tier resolves only the first, bec
   assert.deepEqual(tier.run(5), ['a raised tierReplaced', 'a cleared masterFull']);
 });
 
-test("a tier raises its pages again, once, after another tier's node may have resolved them", () => {
+test("a tier raises its pages again after another tier's node may have resolved them", () => {
   const tier = new PagedTier();
   tier.alerts = [full];
   tier.run(5);
   tier.meetPredecessor = ['b'];
+  assert.deepEqual(tier.run(120), ['b raised masterFull']);
+  tier.meetPredecessor = [];
   assert.deepEqual(tier.run(120), ['b raised masterFull']);
   tier.admit('w', 30);
   assert.deepEqual(

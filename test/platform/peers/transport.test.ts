@@ -83,6 +83,24 @@ describe('TCP transport: who is let in', () => {
     assert.equal(pair.one.peers().get(c)?.tierId, null);
   });
 
+  it('learns that a node of another tier has dialled it, although it dials nobody itself', async () => {
+    const dialledBy: (string | null)[] = [];
+    const met: string[] = [];
+    const pair = await startPair(
+      { tierId: () => 'old' },
+      {
+        tierId: () => 'recovered',
+        peers: new Map(),
+        onOtherTier: (peer) => met.push(peer),
+        onDialledByOtherTier: ({ tierId }) => dialledBy.push(tierId),
+      },
+    );
+    network.peers.set(b, pair.other.address() ?? assert.fail());
+    await eventually('the recovered node is dialled', () => dialledBy.length > 0);
+    assert.deepEqual([dialledBy[0], met], ['old', []]);
+    assert.equal(pair.one.peers().get(b)?.connected, false);
+  });
+
   it('refuses a node that does not know what the tier uses, and says so on both sides', async () => {
     const pair = await startPair({ tierLevel: () => FEATURE_LEVEL + 1 }, {});
     await Promise.all([
