@@ -54,6 +54,8 @@ export const pageRecordSchema = z.object({
   resolved: z.array(z.string()),
   /** The tier for which this node's tier has stopped. */
   successorId: z.string().nullable(),
+  /** The node has met nodes of a replaced tier, and has yet to raise again the pages that those may have resolved. */
+  owesRepetition: z.boolean().optional(),
 });
 export type PageRecord = Replicated<typeof pageRecordSchema>;
 
@@ -185,7 +187,8 @@ export class OwnPages {
       if (page.notice.cleared === null && isOfTier(page))
         this.resolveOnly('leftOpen', page.tierId, page.notice, wallMs);
     // A receiver drops a call whose id it has seen. So these calls differ in their ids from the queue's own, which is made
-    // if the tier goes on after all. A guess has a third id, because it may overtake the page and has to be repeated then.
+    // if the tier goes on after all. A guess may arrive before the page itself, which then has to be resolved again. So a
+    // guess must not use up the id of that later call.
     for (const notice of this.#queued)
       if (notice.raised === null)
         this.resolveOnly('leftOpen', this.#tierId, { ...notice, id: `${notice.id} withdrawn` }, wallMs);

@@ -8,6 +8,7 @@ import { type Alert, isCritical, isNamed } from '../alerts/board.ts';
 import { pageText } from '../alerts/page-text.ts';
 import type { NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
+import { sortedBy } from '../primitives/lists.ts';
 import { STANDBY_TIMES } from '../primitives/paging-times.ts';
 import type { MetadataState } from '../state/state.ts';
 import { callKey, isPage, nextCalls, noticed, OPERATORS, type WebhookCall } from './notices.ts';
@@ -77,15 +78,16 @@ export class StandbyPager {
   #withoutMajoritySinceMs = Infinity;
   #stoppingSinceMs: number | null = null;
   /** When to raise this tier's pages again. It is infinite once that is done, for as long as the old nodes run. */
-  #raiseAgainMs: number | null = null;
+  #raiseAgainMs: number | null;
 
   /** `saved` is the last {@link record} of this node's previous process. */
   constructor(saved: PageRecord | null) {
     this.#own = new OwnPages(saved);
+    this.#raiseAgainMs = saved?.owesRepetition === true ? -Infinity : null;
   }
 
   record(): PageRecord {
-    return this.#own.record();
+    return { ...this.#own.record(), owesRepetition: this.#raiseAgainMs !== null };
   }
 
   /** Returns the calls that this node is to make now, in order. It is called about once a second. */
@@ -111,7 +113,9 @@ export class StandbyPager {
     // A receiver may refuse to resolve a page that it does not know. That must hold up no other call.
     const own = this.#own.calls();
     const onlyResolves = ({ notice }: WebhookCall): boolean => notice.raised === null;
-    return [...own.filter((call) => !onlyResolves(call)), ...overdue, ...own.filter(onlyResolves)];
+    // Pages go before warnings, because a stopping node may have time for only a few calls.
+    const resolving = sortedBy(own.filter(onlyResolves), ({ notice }) => Number(!isPage(notice)));
+    return [...own.filter((call) => !onlyResolves(call)), ...overdue, ...resolving];
   }
 
   /** Notes that the receiver has accepted these calls from this node. */

@@ -24,7 +24,7 @@ export type RollCallAnswer =
   /** Nothing has answered within one handshake's time. */
   | { readonly kind: 'silent' };
 
-/** Dials a node's address. The caller names a tier that does not exist, so the handshake ends after the peer's proof. */
+/** Dials a node's address. The caller names a tier that does not exist, so the handshake ends in a refusal after the proofs. */
 export function callPeer(
   peer: NodeName,
   address: PeerAddress,

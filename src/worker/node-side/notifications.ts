@@ -28,7 +28,7 @@ export type NotificationCalls = {
   standbyCalls(receiver: ReceiverTraits): {
     readonly tierId: string | null;
     readonly calls: readonly WebhookCall[];
-    /** The node's process is about to end, and waits only a moment for these calls. */
+    /** The node's tier is replaced, and its process waits only a moment for these calls before it ends. */
     readonly isStopping: boolean;
   };
   /** Records such calls, and returns whether the replicated queue has the record too. */
@@ -102,9 +102,9 @@ export class StandbySide {
    */
   async beforeStop(): Promise<string[]> {
     if (!this.#operators.tellsOperators) return [];
-    this.#isStopping = true;
     const deadline = AbortSignal.timeout(LAST_CALL.withinMs);
     while (this.#pager.stop(this.#view(), this.#side.clock.now())) {
+      this.#isStopping = true;
       if (deadline.aborted)
         return this.#pager.record().pages.flatMap(({ notice }) => (notice.cleared ? notice.alertId : []));
       this.#save();

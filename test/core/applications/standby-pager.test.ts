@@ -375,6 +375,30 @@ test("a tier raises its pages again after another tier's node may have resolved 
   assert.deepEqual([...tier.open], []);
 });
 
+test('a node that restarts after it has met the old nodes still raises its pages again, once', () => {
+  const tier = justPaged(['a', 'b', 'w']);
+  tier.meetPredecessor = ['b'];
+  tier.run(5);
+  tier.meetPredecessor = [];
+  tier.restart('b');
+  assert.deepEqual(tier.run(60), ['b raised masterFull']);
+  tier.restart('b');
+  assert.deepEqual(tier.run(60), []);
+});
+
+test('a stopping node resolves its pages before its warnings, because it has little time', () => {
+  const tier = new PagedTier();
+  tier.alerts = [alertOf('degraded', ORDERS, 'Fewer copies.', 0)];
+  tier.run(40);
+  tier.down = ['b', 'w'];
+  tier.replaced = ['a'];
+  const pager = tier.pagers.get(LEADER) ?? assert.fail();
+  // The receiver's rate limit lets only the first call through, which raises `tierReplaced`.
+  pager.delivered(pager.calls(tier.viewOf(LEADER), tier.now).slice(0, 1), tier.ledger.store, tier.now);
+  pager.stop(tier.viewOf(LEADER), tier.now);
+  assert.deepEqual(tier.run(1), ['a cleared tierReplaced', 'a cleared degraded']);
+});
+
 test('a tier that goes on after all opens its pages again', () => {
   const tier = new PagedTier();
   tier.alerts = [full];
