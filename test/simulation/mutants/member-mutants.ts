@@ -63,6 +63,7 @@ const MISTAKES: readonly Omit<Mutant, 'profile'>[] = [
     file: 'src/core/node/node-loop.ts',
     find: 'this.#raft.restoreConfiguration(configurationOfState(this.state()));',
     replace: '',
+    scenario: 'members-from-a-snapshot',
   },
   {
     name: 'vote-for-a-log-that-lacks-the-own-admission',
