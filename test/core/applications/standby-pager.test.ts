@@ -336,6 +336,32 @@ test('a replaced tier resolves the page that a lost leader may have delivered, b
   }
 });
 
+test('the commit of the stop does not turn a page that this node has delivered into a guess', () => {
+  const tier = justPaged(['a'], { recordsDeliveries: false, isChat: true });
+  tier.reachReceiver = [];
+  tier.replaced = ['a'];
+  tier.run(1);
+  tier.ledger.store.successor = SUCCESSOR;
+  tier.reachReceiver = ['a'];
+  assert.deepEqual(tier.run(5), ['a raised tierReplaced', 'a cleared masterFull']);
+});
+
+test('a page that arrives after the guess is resolved again, by a call that is no copy of the guess', () => {
+  const tier = new PagedTier();
+  tier.down = ['b', 'w'];
+  tier.reachReceiver = [];
+  tier.alerts = [full];
+  tier.run(5);
+  const underWay = tier.queued();
+  tier.replaced = ['a'];
+  tier.reachReceiver = ['a'];
+  assert.deepEqual(tier.run(1), ['a raised tierReplaced', 'a cleared masterFull']);
+  const keysBefore = tier.keys.size;
+  tier.pagers.get(LEADER)?.delivered(underWay, tier.ledger.store, tier.now);
+  assert.deepEqual(tier.run(1), ['a cleared masterFull']);
+  assert.equal(tier.keys.size, keysBefore + 1);
+});
+
 test('the survivor of a recovery resolves the page that the lost leader may have delivered', () => {
   const tier = justPaged(['b'], { recordsDeliveries: false });
   Object.assign(tier.ledger.store, { tierId: 'new', predecessors: ['old'] });
