@@ -54,7 +54,7 @@ export const pageRecordSchema = z.object({
   resolved: z.array(z.string()),
   /** The tier for which this node's tier has stopped. */
   successorId: z.string().nullable(),
-  /** The node has met nodes of a replaced tier, and has yet to raise again the pages that those may have resolved. */
+  /** The node has met nodes of a replaced tier, and still has to raise the pages that those nodes may have resolved. */
   owesRepetition: z.boolean().optional(),
 });
 export type PageRecord = Replicated<typeof pageRecordSchema>;

@@ -77,7 +77,10 @@ export class StandbyPager {
   #currentSinceMs = Infinity;
   #withoutMajoritySinceMs = Infinity;
   #stoppingSinceMs: number | null = null;
-  /** When to raise this tier's pages again. It is infinite once that is done, for as long as the old nodes run. */
+  /**
+   * When to raise this tier's pages again, or null if no repetition is owed. `Infinity` means that the first repetition is
+   * done, and that the second waits until the old nodes are gone.
+   */
   #raiseAgainMs: number | null;
 
   /** `saved` is the last {@link record} of this node's previous process. */
@@ -157,9 +160,9 @@ export class StandbyPager {
   }
 
   /**
-   * Returning nodes of the replaced tier resolve its pages. Only PagerDuty can tell those from this tier's own. So this
-   * tier raises its pages again soon after it meets those nodes, and once more when they are gone, because they may have
-   * reached the receiver late.
+   * The returning nodes of a replaced tier resolve the old tier's pages, which may have the same ids as this tier's pages.
+   * So this tier raises its pages again soon after it meets the old nodes. The old nodes may reach the receiver late, so
+   * this tier raises its pages once more when the old nodes are gone.
    */
   #answerPredecessor({ meetsPredecessor, state }: StandbyView, { monotonicMs }: Instant): void {
     if (meetsPredecessor) this.#raiseAgainMs ??= monotonicMs + STANDBY_TIMES.caughtUpMs;
