@@ -107,6 +107,15 @@ test('an outage of the master is not taken for stopped producers', () => {
   assert.deepEqual([...traffic.run(15).set({ writes: 2 }).run(60).everRaised], []);
 });
 
+test('a failed sample of one of two masters does not restart the confirmation of an alert', () => {
+  const traffic = new Traffic('S4', { imbalance: 4 });
+  traffic.hasIdleMaster = true;
+  traffic.run(20).queues[1].writes = 30;
+  traffic.run(10).problem = 'timed out';
+  traffic.run(5).problem = null;
+  assert.deepEqual(traffic.run(10).raised, ['queuesUnbalanced']);
+});
+
 test('a raised alert outlasts an outage of the master', () => {
   const traffic = new Traffic('S4', { backlog: 20 }).stopConsumers().run(50);
   traffic.problem = 'connection refused';

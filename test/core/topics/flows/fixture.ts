@@ -46,6 +46,8 @@ export class Traffic {
   master = 'server-1';
   /** Why the master cannot be sampled. */
   problem: string | null = null;
+  /** Adds a second master, which has idle queues of the topic, and can always be sampled. */
+  hasIdleMaster = false;
   alerts: readonly AlertFinding[] = [];
   /** The names of all alerts that were ever raised. */
   readonly everRaised = new Set<string>();
@@ -108,12 +110,14 @@ export class Traffic {
         one.waiting.push(...Array<number>(one.writes).fill(this.#nowMs));
         if (!this.isPaused) one.waiting.splice(0, one.reads);
       }
-      const isSampled = this.problem === null && this.#nowMs % (SAMPLE_EVERY_S * 1_000) === 0;
-      if (isSampled) this.#tracker.add(this.#reading());
-      const source = { cluster: FLOW.cluster, group: 'orders-a', problem: this.problem };
+      const isSampled = this.#nowMs % (SAMPLE_EVERY_S * 1_000) === 0;
+      if (isSampled && this.problem === null) this.#tracker.add(this.#reading());
+      if (isSampled && this.hasIdleMaster) this.#tracker.add(this.#idleReading());
+      const sources = [{ cluster: FLOW.cluster, group: 'orders-a', problem: this.problem }];
+      if (this.hasIdleMaster) sources.push({ cluster: FLOW.cluster, group: 'orders-b', problem: null });
       const losses =
         this.#idcLostMs === null ? [] : [{ idc: siteName('idc-a'), agoMs: this.#nowMs - this.#idcLostMs }];
-      this.#tracker.join([source], this.#ownership, this.#nowMs, this.lacksGrant ? [FLOW] : [], losses);
+      this.#tracker.join(sources, this.#ownership, this.#nowMs, this.lacksGrant ? [FLOW] : [], losses);
       this.alerts = this.#alarms.find(this.#tracker, this.#ownership, this.#nowMs);
       for (const { name } of this.alerts) this.everRaised.add(name);
     }
@@ -128,6 +132,12 @@ export class Traffic {
     const flow = this.views.flowGet(FLOW);
     if (flow === null) throw new Error('the flow is not known');
     return flow;
+  }
+
+  #idleReading(): Reading {
+    const queues = [{ queue: 0, written: 0 }];
+    const topic = { topic: FLOW.topic, queues, hotKey: null, overdueMs: 0, meanBytes: 100, consumers: [] };
+    return { ...this.#reading(), group: 'orders-b', master: 'server-9', topics: [topic] };
   }
 
   #reading(): Reading {
