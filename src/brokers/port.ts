@@ -115,8 +115,13 @@ export type SampleOrder = {
   earlier(holder: Holder): Aged<Sample> | null;
 };
 
-/** `restMs` bounds the load on the brokers: it is the time from the start of this sample until the next may begin. */
-export type Sampled = { readonly finding: Result<Sample>; readonly restMs: number };
+export type Sampled = {
+  readonly finding: Result<Sample>;
+  /** Bounds the load on the brokers: it is the time from the start of this sample until the next may begin. */
+  readonly restMs: number;
+  /** How long the sample has waited for the broker's clients. That time says nothing about the broker's load. */
+  readonly waitedMs?: number;
+};
 
 /** `waiting` says why some of the topics cannot be created yet. */
 export type ReplicaHealth = {

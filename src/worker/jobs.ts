@@ -1,5 +1,6 @@
 /** Runs one job on this node. */
 
+import type { Sampled } from '../brokers/port.ts';
 import { reconcileSet } from '../brokers/rocketmq/reconcile.ts';
 import { connectorOf, runAtSet } from '../brokers/rocketmq/requests.ts';
 import { unreachable } from '../core/primitives/assert.ts';
@@ -11,12 +12,9 @@ import type { Job, SampleJob } from '../core/topics/samples.ts';
 import { sampleJobOf } from '../core/topics/samples.ts';
 import { runProbes } from './inspection/probe-round.ts';
 import type { JobPorts } from './job-ports.ts';
-import type { JobOutcome } from './ports.ts';
+import type { JobOutcome, JobRunner } from './ports.ts';
 
-async function sample(
-  { node, brokers, withBrokers, results }: JobPorts,
-  job: SampleJob,
-): Promise<JobOutcome> {
+async function sample({ node, brokers, withBrokers, results }: JobPorts, job: SampleJob): Promise<Sampled> {
   const holder = await node.holderOf(job);
   return withBrokers((brokerOf) =>
     brokerOf(holder.kind).sample(holder, {
@@ -62,7 +60,7 @@ function reconcile(ports: JobPorts, set: GroupName): Promise<JobOutcome> {
   );
 }
 
-export async function runJob(ports: JobPorts, job: Job): Promise<JobOutcome> {
+export async function runJob(ports: JobPorts, job: Job): ReturnType<JobRunner> {
   switch (job.kind) {
     case 'queues':
     case 'topics':

@@ -4,6 +4,7 @@
  */
 
 import type { HostCalls } from '../brokers/host.ts';
+import type { Sampled } from '../brokers/port.ts';
 import type { AlertFinding } from '../core/alerts/board.ts';
 import type { AlertName } from '../core/alerts/catalogue.ts';
 import type { IdcLoss } from '../core/alerts/idc-losses.ts';
@@ -161,7 +162,7 @@ export type WorkerCalls = {
 export type JobOutcome = { readonly finding: Result<JobFinding>; readonly restMs: number };
 
 /** Runs a job at any kind of broker. The promise never rejects: a failure is part of the outcome. */
-export type JobRunner = (job: Job) => Promise<JobOutcome>;
+export type JobRunner = (job: Job) => Promise<JobOutcome & Pick<Sampled, 'waitedMs'>>;
 
 export type WriteStop = NonNullable<TopicView['writeStop']> &
   Pick<TopicView, 'record' | 'name'> & { readonly cluster: string };

@@ -71,6 +71,8 @@ type Extents = ReadonlyMap<number, { readonly minOffset: number; readonly maxOff
 const sampledTopic = (topic: string): string => abridgedName(topic, LIMITS.rocketmqTopicCharacters);
 
 class SetSampler {
+  /** How long the consumers' reports took. A consumer that is frozen must not make the samples rarer. */
+  waitedMs = 0;
   readonly #broker: AdminConnection;
   readonly #task: SetTask;
   readonly #ports: SamplePorts;
@@ -418,7 +420,8 @@ class SetSampler {
     mayAsk: (group: SampledGroup) => boolean,
   ): Promise<SampledGroup[]> {
     const { clock } = this.#ports;
-    const untilMs = clock.now().monotonicMs + GOVERNANCE_LIMITS.reportsWithinMs;
+    const beganMs = clock.now().monotonicMs;
+    const untilMs = beganMs + GOVERNANCE_LIMITS.reportsWithinMs;
     const asked = groups
       .filter((group) => !this.#task.reportedElsewhere.has(group.name) && mayAsk(group))
       .flatMap(({ name, members }) => members.map((member) => ({ name, member })))
@@ -428,6 +431,7 @@ class SetSampler {
       if (clock.now().monotonicMs < untilMs) reports.set(member, await this.#report(name, member.clientId));
       return accepted(null);
     });
+    this.waitedMs = clock.now().monotonicMs - beganMs;
     return groups.map((group) => ({
       ...group,
       members: group.members.map((member) => ({ ...member, report: reports.get(member) ?? null })),
@@ -497,31 +501,41 @@ const hasOffsetBeyondEnd = ({ groups }: SetSample): boolean =>
     .flatMap(({ topics }) => topics.flatMap(({ queues }) => queues))
     .some(({ offset, end }) => (offset ?? 0) > end);
 
-export const sampleSet = (
+export async function sampleSet(
   host: BrokerHost,
   holder: Holder,
   { countsOnly, earlier }: SampleOrder,
-): Promise<Sampled> =>
-  runAtSet(host, groupName(holder.group), { writes: false }, async (master, task, connect) => {
-    const sampleOf = (group: string): Aged<SetSample> | null => {
-      const found = earlier({ ...holder, group });
-      return found?.value.kind === 'rocketmq' ? { value: found.value, ageMs: found.ageMs } : null;
-    };
-    const before = sampleOf(task.set);
-    const others = task.otherSets.flatMap((set) => sampleOf(set)?.value ?? []);
-    const ports = { ...host.brokers, countsOnly, before, others, topicsElsewhere: topicsElsewhere(others) };
-    const sample = await new SetSampler(master, task, ports).sample();
-    if (!sample.ok) return sample;
-    // A replaced master copies its successor's offsets before it has the messages, and `offsetBeyondEnd` would page for that.
-    if (task.election !== null && hasOffsetBeyondEnd(sample.value) && (await roleOf(master)) === 'slave')
-      return refused(
-        'brokerRefused',
-        `The broker at ${task.masterAddress} is not the master of ${task.set} now.`,
-      );
-    if (before === null) return sample;
-    const vanished = await findVanished(host, master, task, before.value, sample.value);
-    if (!vanished.ok) return vanished;
-    const { wallMs } = host.brokers.clock.now();
-    const rewinds = await followRewinds({ connect, task, wallMs }, before.value, sample.value);
-    return accepted({ ...sample.value, vanished: vanished.value, ...rewinds });
-  });
+): Promise<Sampled> {
+  let waitedMs = 0;
+  const sampled = await runAtSet(
+    host,
+    groupName(holder.group),
+    { writes: false },
+    async (master, task, connect) => {
+      const sampleOf = (group: string): Aged<SetSample> | null => {
+        const found = earlier({ ...holder, group });
+        return found?.value.kind === 'rocketmq' ? { value: found.value, ageMs: found.ageMs } : null;
+      };
+      const before = sampleOf(task.set);
+      const others = task.otherSets.flatMap((set) => sampleOf(set)?.value ?? []);
+      const ports = { ...host.brokers, countsOnly, before, others, topicsElsewhere: topicsElsewhere(others) };
+      const sampler = new SetSampler(master, task, ports);
+      const sample = await sampler.sample();
+      waitedMs = sampler.waitedMs;
+      if (!sample.ok) return sample;
+      // A replaced master copies its successor's offsets before it has the messages, and `offsetBeyondEnd` would page for that.
+      if (task.election !== null && hasOffsetBeyondEnd(sample.value) && (await roleOf(master)) === 'slave')
+        return refused(
+          'brokerRefused',
+          `The broker at ${task.masterAddress} is not the master of ${task.set} now.`,
+        );
+      if (before === null) return sample;
+      const vanished = await findVanished(host, master, task, before.value, sample.value);
+      if (!vanished.ok) return vanished;
+      const { wallMs } = host.brokers.clock.now();
+      const rewinds = await followRewinds({ connect, task, wallMs }, before.value, sample.value);
+      return accepted({ ...sample.value, vanished: vanished.value, ...rewinds });
+    },
+  );
+  return { ...sampled, waitedMs };
+}

@@ -78,6 +78,8 @@ export class AdminBroker {
   /** By group. */
   readonly consumers = new Map<string, readonly Consumer[]>();
   readonly refusedCodes = new Set<number>();
+  /** Is called while the broker waits for a consumer's report, so that a test can let time pass. */
+  awaitReport = (): void => undefined;
   /** Of the first delay level. */
   readonly delayed = { written: 0, delivered: 0 };
   /** Null: it has no timer wheel. */
@@ -255,6 +257,7 @@ export class AdminBroker {
           : ok({ connectionSet, subscriptionTable: { orders: {} }, ...this.memberTraits });
       }
       case ADMIN_REQUEST.getConsumerRunningInfo: {
+        this.awaitReport();
         const holds = consumers.find((one) => one.clientId === clientId)?.holds;
         const held = byQueue(holds?.map((set) => [queueOf('orders', set), {}]) ?? []);
         return holds

@@ -112,6 +112,19 @@ test("a member in a lost IDC is not asked for its report, which would block one 
   assert.equal(master.count(ADMIN_REQUEST.getConsumerRunningInfo), 1);
 });
 
+test('the wait for a silent consumer does not lengthen the pause before the next sample', async (t) => {
+  const { master, time, sample } = await sampling(t);
+  master.groups.set('billing', {});
+  master.offsets.set('orders@billing', 0);
+  master.consumers.set('billing', [{ clientId: 'frozen', holds: null }]);
+  master.awaitReport = () => {
+    time.nowMs += 10_000;
+  };
+  await sample();
+  await sample();
+  assert.equal(master.count(ADMIN_REQUEST.getConsumerRunningInfo), 2);
+});
+
 test('a sample abridges what a consumer says of itself, and drops a report of too many topics', async (t) => {
   const { master, sample } = await sampling(t);
   const long = 'x'.repeat(100_000);
