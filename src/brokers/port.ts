@@ -119,7 +119,7 @@ export type Sampled = {
   readonly finding: Result<Sample>;
   /** Bounds the load on the brokers: it is the time from the start of this sample until the next may begin. */
   readonly restMs: number;
-  /** How long the sample has waited for the broker's clients. That time says nothing about the broker's load. */
+  /** How long the sample has waited for consumers' reports. The next sample is not put off for that time. */
   readonly waitedMs?: number;
 };
 

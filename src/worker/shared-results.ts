@@ -209,12 +209,12 @@ export class SharedResults {
     const { shortestRestMs, restPerDuration, longestBackoffMs } = GOVERNANCE_LIMITS;
     const beganMs = nowMs();
     const { finding, restMs: budgetMs, waitedMs = 0 } = await run(job);
-    const workedMs = nowMs() - beganMs - waitedMs;
+    const durationRestMs = (nowMs() - beganMs - waitedMs) * restPerDuration + waitedMs;
     const entry = this.#entryOf(job);
     const { backsOff, isShared } = JOBS[job.kind];
     const failures = finding.ok || !backsOff ? 0 : (entry.own?.failures ?? 0) + 1;
     const backoffMs = Math.min(longestBackoffMs, shortestRestMs * 2 ** failures);
-    const restMs = Math.max(backoffMs, budgetMs, finding.ok ? workedMs * restPerDuration : 0);
+    const restMs = Math.max(backoffMs, budgetMs, finding.ok ? durationRestMs : 0);
     entry.own = { finding, restMs, beganMs, failures };
     if (!finding.ok) return entry.own;
     this.#store(job, entry.own);

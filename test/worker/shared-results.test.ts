@@ -88,6 +88,15 @@ test('a job rests for a second, for what its requests cost, and for three times 
   }
 });
 
+test("a job's wait for consumers counts once in its pause, because the pause also says when its result is outdated", async () => {
+  const { a, time } = workers(() => {
+    time.nowMs += 12_000;
+    return { ...FOUND, waitedMs: 10_000 };
+  });
+  await a.refresh(ORDER);
+  assert.equal(a.outcomeOf(ORDER.job)?.restMs, 16_000);
+});
+
 test('a forced run begins after the one under way, which may have read an older state', async () => {
   const ends: ((outcome: JobOutcome) => void)[] = [];
   const { a, b, runs } = workers(() => (ends.length === 0 ? new Promise((end) => ends.push(end)) : FOUND));

@@ -50,8 +50,8 @@ const subjectOf = ({ application: { cluster, name } }: Owned, names: Names): Sub
 const isInGrace = ({ kind, disturbedAtMs }: Sampling, nowMs: number): boolean =>
   disturbedAtMs !== null && nowMs - disturbedAtMs < FLOW_LIMITS.byKind[kind].graceMs;
 
-const lacksMaster = (samples: readonly Sampling[]): boolean =>
-  samples.some(({ isIncomplete }) => isIncomplete);
+const hasJustLostMaster = ({ kind, isIncomplete, oldestAtMs }: Sampling, nowMs: number): boolean =>
+  isIncomplete && nowMs - oldestAtMs < FLOW_LIMITS.byKind[kind].graceMs;
 
 function whileRaised(alarm: Alarm, check: Check, nowMs: number): Alarm | null {
   const { measured, bound, samples, name } = check;
@@ -60,7 +60,7 @@ function whileRaised(alarm: Alarm, check: Check, nowMs: number): Alarm | null {
   const { figure } = measured;
   if (figure !== null && figure > clearsAt)
     return { ...alarm, message: measured.message(bound), cause: measured.cause, endedMs: null };
-  if (figure === null || lacksMaster(samples)) return { ...alarm, endedMs: null };
+  if (figure === null || samples.some(({ isIncomplete }) => isIncomplete)) return { ...alarm, endedMs: null };
   const endedMs = alarm.endedMs ?? nowMs;
   return nowMs - endedMs >= FLOW_LIMITS.clearMs ? null : { ...alarm, endedMs };
 }
@@ -68,8 +68,9 @@ function whileRaised(alarm: Alarm, check: Check, nowMs: number): Alarm | null {
 function untilRaised(before: Alarm | undefined, check: Check, nowMs: number): Alarm | null {
   const { name, subject, measured, bound, samples } = check;
   const { figure, place, cause, confirmMs, isExcused = false } = measured;
-  // A figure that lacks one of the masters does not show that the condition has ended.
-  if (figure === null || (figure <= bound && lacksMaster(samples))) return before ?? null;
+  if (figure === null) return before ?? null;
+  // The figure may be low only because a master's sample has failed. In a long outage, the other masters decide again.
+  if (figure <= bound && samples.some((one) => hasJustLostMaster(one, nowMs))) return before ?? null;
   if (figure <= bound || check.isRedundant || isExcused) return null;
   // Only samples confirm a condition. The passing of time alone does not.
   const atMs = mostOf(samples, ({ newestAtMs }) => newestAtMs) ?? nowMs;

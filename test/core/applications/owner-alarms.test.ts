@@ -116,6 +116,17 @@ test('a failed sample of one of two masters does not restart the confirmation of
   assert.deepEqual(traffic.run(10).raised, ['queuesUnbalanced']);
 });
 
+test('during a long outage of one of two masters, two short bursts at the other confirm no alert', () => {
+  const traffic = new Traffic('S4', { imbalance: 4 });
+  traffic.hasIdleMaster = true;
+  traffic.run(20).idleMasterProblem = 'connection refused';
+  for (const _burst of [1, 2]) {
+    traffic.run(60).queues[1].writes = 30;
+    traffic.run(5).set({ writes: 2 });
+  }
+  assert.deepEqual([...traffic.run(10).everRaised], []);
+});
+
 test('a raised alert outlasts an outage of the master', () => {
   const traffic = new Traffic('S4', { backlog: 20 }).stopConsumers().run(50);
   traffic.problem = 'connection refused';

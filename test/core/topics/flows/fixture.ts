@@ -46,8 +46,9 @@ export class Traffic {
   master = 'server-1';
   /** Why the master cannot be sampled. */
   problem: string | null = null;
-  /** Adds a second master, which has idle queues of the topic, and can always be sampled. */
+  /** Adds a second master, which has an idle queue of the topic. */
   hasIdleMaster = false;
+  idleMasterProblem: string | null = null;
   alerts: readonly AlertFinding[] = [];
   /** The names of all alerts that were ever raised. */
   readonly everRaised = new Set<string>();
@@ -112,9 +113,11 @@ export class Traffic {
       }
       const isSampled = this.#nowMs % (SAMPLE_EVERY_S * 1_000) === 0;
       if (isSampled && this.problem === null) this.#tracker.add(this.#reading());
-      if (isSampled && this.hasIdleMaster) this.#tracker.add(this.#idleReading());
+      if (isSampled && this.hasIdleMaster && this.idleMasterProblem === null)
+        this.#tracker.add(this.#idleReading());
       const sources = [{ cluster: FLOW.cluster, group: 'orders-a', problem: this.problem }];
-      if (this.hasIdleMaster) sources.push({ cluster: FLOW.cluster, group: 'orders-b', problem: null });
+      if (this.hasIdleMaster)
+        sources.push({ cluster: FLOW.cluster, group: 'orders-b', problem: this.idleMasterProblem });
       const losses =
         this.#idcLostMs === null ? [] : [{ idc: siteName('idc-a'), agoMs: this.#nowMs - this.#idcLostMs }];
       this.#tracker.join(sources, this.#ownership, this.#nowMs, this.lacksGrant ? [FLOW] : [], losses);
