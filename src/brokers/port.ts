@@ -119,7 +119,7 @@ export type Sampled = {
   readonly finding: Result<Sample>;
   /** Bounds the load on the brokers: it is the time from the start of this sample until the next may begin. */
   readonly restMs: number;
-  /** How long the sample has waited for consumers' reports. The next sample is not put off for that time. */
+  /** How long the sample has waited for consumers' reports, so that a frozen consumer is not taken for a slow broker. */
   readonly waitedMs?: number;
 };
 

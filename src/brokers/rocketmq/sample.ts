@@ -35,6 +35,7 @@ import { sampledName } from '../sampled-names.ts';
 import { masterStatusOf } from './master-status.ts';
 import {
   askForEach,
+  type Connect,
   readExtents,
   readGroups,
   readMembers,
@@ -71,7 +72,7 @@ type Extents = ReadonlyMap<number, { readonly minOffset: number; readonly maxOff
 const sampledTopic = (topic: string): string => abridgedName(topic, LIMITS.rocketmqTopicCharacters);
 
 class SetSampler {
-  /** How long the consumers' reports took. A consumer that is frozen must not make the samples rarer. */
+  /** How long this sample has waited for the consumers' reports. */
   waitedMs = 0;
   readonly #broker: AdminConnection;
   readonly #task: SetTask;
@@ -507,35 +508,35 @@ export async function sampleSet(
   { countsOnly, earlier }: SampleOrder,
 ): Promise<Sampled> {
   let waitedMs = 0;
-  const sampled = await runAtSet(
-    host,
-    groupName(holder.group),
-    { writes: false },
-    async (master, task, connect) => {
-      const sampleOf = (group: string): Aged<SetSample> | null => {
-        const found = earlier({ ...holder, group });
-        return found?.value.kind === 'rocketmq' ? { value: found.value, ageMs: found.ageMs } : null;
-      };
-      const before = sampleOf(task.set);
-      const others = task.otherSets.flatMap((set) => sampleOf(set)?.value ?? []);
-      const ports = { ...host.brokers, countsOnly, before, others, topicsElsewhere: topicsElsewhere(others) };
-      const sampler = new SetSampler(master, task, ports);
-      const sample = await sampler.sample();
-      waitedMs = sampler.waitedMs;
-      if (!sample.ok) return sample;
-      // A replaced master copies its successor's offsets before it has the messages, and `offsetBeyondEnd` would page for that.
-      if (task.election !== null && hasOffsetBeyondEnd(sample.value) && (await roleOf(master)) === 'slave')
-        return refused(
-          'brokerRefused',
-          `The broker at ${task.masterAddress} is not the master of ${task.set} now.`,
-        );
-      if (before === null) return sample;
-      const vanished = await findVanished(host, master, task, before.value, sample.value);
-      if (!vanished.ok) return vanished;
-      const { wallMs } = host.brokers.clock.now();
-      const rewinds = await followRewinds({ connect, task, wallMs }, before.value, sample.value);
-      return accepted({ ...sample.value, vanished: vanished.value, ...rewinds });
-    },
-  );
+  const sampleMaster = async (
+    master: AdminConnection,
+    task: SetTask,
+    connect: Connect,
+  ): Promise<Result<SetSample>> => {
+    const sampleOf = (group: string): Aged<SetSample> | null => {
+      const found = earlier({ ...holder, group });
+      return found?.value.kind === 'rocketmq' ? { value: found.value, ageMs: found.ageMs } : null;
+    };
+    const before = sampleOf(task.set);
+    const others = task.otherSets.flatMap((set) => sampleOf(set)?.value ?? []);
+    const ports = { ...host.brokers, countsOnly, before, others, topicsElsewhere: topicsElsewhere(others) };
+    const sampler = new SetSampler(master, task, ports);
+    const sample = await sampler.sample();
+    waitedMs = sampler.waitedMs;
+    if (!sample.ok) return sample;
+    // A replaced master copies its successor's offsets before it has the messages, and `offsetBeyondEnd` would page for that.
+    if (task.election !== null && hasOffsetBeyondEnd(sample.value) && (await roleOf(master)) === 'slave')
+      return refused(
+        'brokerRefused',
+        `The broker at ${task.masterAddress} is not the master of ${task.set} now.`,
+      );
+    if (before === null) return sample;
+    const vanished = await findVanished(host, master, task, before.value, sample.value);
+    if (!vanished.ok) return vanished;
+    const { wallMs } = host.brokers.clock.now();
+    const rewinds = await followRewinds({ connect, task, wallMs }, before.value, sample.value);
+    return accepted({ ...sample.value, vanished: vanished.value, ...rewinds });
+  };
+  const sampled = await runAtSet(host, groupName(holder.group), { writes: false }, sampleMaster);
   return { ...sampled, waitedMs };
 }

@@ -8,7 +8,10 @@ export const GOVERNANCE_LIMITS = {
   requestBytes: 8 * 1024,
   /** The shortest pause before a job is repeated, however many callers ask for its result. */
   shortestRestMs: 1_000,
-  /** The pause after a job is also at least this multiple of the job's duration. A wait for consumers counts only once. */
+  /**
+   * The pause after a job is also at least this multiple of the job's duration. The time for which a sample has waited for
+   * consumers is added without this factor.
+   */
   restPerDuration: 3,
   /**
    * After each failure at a RocketMQ broker, the pause before the next attempt doubles, up to this. Anybody can
