@@ -127,7 +127,7 @@ export class MasterMaintenance {
     this.#shared = shared;
     this.#clock = new ClockWatch(shared.clock);
     const ports = { ...shared, nowMs: () => this.#nowMs() };
-    this.#scan = new UndeclaredScan(group, ports);
+    this.#scan = new UndeclaredScan(group, { ...ports, refreshCatalog: () => shared.nodeApi.refresh() });
     this.#vanishWatch = new VanishWatch(ports);
     this.#repeat('round', 0);
     this.#repeat('delivery', shared.timing.delayedMs);

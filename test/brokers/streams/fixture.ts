@@ -7,6 +7,7 @@ import type { BugReporter } from '../../../src/brokers/contain-bug.ts';
 import { catalogOf } from '../../../src/brokers/streams/catalog.ts';
 import { MAINTENANCE_TIMING } from '../../../src/brokers/streams/limits.ts';
 import { streamMaintenance } from '../../../src/brokers/streams/maintenance.ts';
+import type { MaintenancePorts } from '../../../src/brokers/streams/master-maintenance.ts';
 import { streamRequests } from '../../../src/brokers/streams/requests.ts';
 import { consumerGroupName, incarnation, replicaId } from '../../../src/core/primitives/identifiers.ts';
 import { accepted } from '../../../src/core/primitives/refusal.ts';
@@ -89,9 +90,12 @@ export async function streamsFixture(t: TestContext, config: readonly string[] =
     masterFor(t, node, 'orders-b', {}),
   ]);
   let alerts: Readonly<Record<string, string>> = {};
+  const everRaised = new Set<string>();
   node.answer = (request) => {
-    if (request.type === 'streamAlerts' && request.group === keyOf('orders-a'))
+    if (request.type === 'streamAlerts' && request.group === keyOf('orders-a')) {
       alerts = Object.fromEntries(request.alerts.map(({ name, message }) => [name, message]));
+      for (const { message } of request.alerts) everRaised.add(message);
+    }
     return accepted({ kind: 'current', index: 0 });
   };
   const sent: RedisCommand[] = [];
@@ -114,12 +118,20 @@ export async function streamsFixture(t: TestContext, config: readonly string[] =
     /** Commands and alerts are those of orders-a. */
     sent,
     alerts: () => alerts,
+    /** The messages of all alerts so far, including those that were cleared again. */
+    everRaised,
     alert: (cause: string, text: RegExp) =>
       eventually(cause, () => assert.match(alerts[cause] ?? JSON.stringify(Object.keys(alerts)), text)),
     port: streamRequests(settings, ports),
     brokerPorts: { redis: settings, clock: ports.clock, openConnection: ports.openConnection },
-    /** Returns the function that ends this leader's term. */
-    start: (onBug: BugReporter = assert.ifError): (() => Promise<void>) => {
+    /**
+     * Returns the function that ends this leader's term. By default the maintenance reads the node's own state, which
+     * never lags.
+     */
+    start: (
+      onBug: BugReporter = assert.ifError,
+      nodeApi: MaintenancePorts['nodeApi'] = Object.assign(node, { refresh: async () => undefined }),
+    ): (() => Promise<void>) => {
       const timing = { roundMs: 10, sweepMs: 0, delayedMs: 10 };
       const logger = { warn: () => undefined };
       const maintenance = streamMaintenance({
@@ -127,11 +139,11 @@ export async function streamsFixture(t: TestContext, config: readonly string[] =
         settings,
         timers: systemTimers,
         logger,
-        catalog: catalogOf(() => node.state()),
+        catalog: catalogOf(() => nodeApi.state()),
         timing: { ...MAINTENANCE_TIMING, ...timing },
         applications: () => ownershipOf(node.state().applications.values()),
         onBug,
-        nodeApi: Object.assign(node, { refresh: async () => undefined }),
+        nodeApi,
       });
       const ticking = setInterval(maintenance.tick, timing.roundMs);
       const close = async (): Promise<void> => {

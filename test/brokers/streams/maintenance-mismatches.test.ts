@@ -2,12 +2,15 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { MAINTENANCE_TIMING, STREAM_LIMITS } from '../../../src/brokers/streams/limits.ts';
+import { topicName } from '../../../src/core/primitives/identifiers.ts';
 import {
   deadLettersKey,
   missedByConsumersNote,
   streamKey,
   vanishedNote,
 } from '../../../src/core/streams/keys.ts';
+import { StateMirror } from '../../../src/worker/mirror.ts';
+import { MirrorSource } from '../../../src/worker/node-side/mirror-source.ts';
 import { eventually } from '../../support/eventually.ts';
 import { fill, queue, readUpTo, streamsFixture } from './fixture.ts';
 
@@ -17,6 +20,19 @@ function setQueues({ node, topic }: Fixture, readQueues: number, writeQueues = r
   const queues = topic().queues.map((one) => ({ ...one, readQueues, writeQueues }));
   node.store.topics.set('default/orders', { ...topic(), queues });
   node.store.appliedIndex += 1;
+}
+
+/** The worker's copy of the state as it is now. No scheduler refreshes this copy, so it lags behind later changes. */
+async function laggingMirror({ node, brokerPorts: { clock } }: Fixture): Promise<StateMirror> {
+  const source = new MirrorSource(node, clock);
+  const mirror = new StateMirror({
+    self: node.status().node,
+    clock,
+    pull: async (known) => source.next(known),
+    submit: (request) => node.submit(request),
+  });
+  await mirror.refresh();
+  return mirror;
 }
 
 const scansIn = ({ sent }: Fixture): number => sent.filter(([name]) => name === 'SCAN').length;
@@ -78,6 +94,24 @@ describe('undeclared Streams', () => {
     time.nowMs += MAINTENANCE_TIMING.scanMs;
     await noAlert(fixture);
     assert.equal(scansIn(fixture), scans);
+  });
+
+  it("do not include a topic or a queue that is newer than the worker's copy of the state", async (t) => {
+    const fixture = await streamsFixture(t);
+    const { a, node, topic, start, alert, rounds, everRaised } = fixture;
+    const mirror = await laggingMirror(fixture);
+    node.store.topics.set('default/fresh', { ...topic(), name: topicName('fresh') });
+    setQueues(fixture, 6);
+    await fill(a, streamKey('default', 'fresh', 0), 1);
+    await fill(a, queue(5), 1);
+    await fill(a, streamKey('default', 'old', 0), 1);
+    start(assert.ifError, mirror);
+    await alert('undeclaredStreams', /topic old/);
+    await rounds();
+    assert.deepEqual(
+      [...everRaised].map((message) => /of topic (\S+)/.exec(message)?.[1]),
+      ['old'],
+    );
   });
 
   it('include the queue of a delayed message that falls due after its topic has gone', async (t) => {
