@@ -127,3 +127,35 @@ export class Currency {
     return this.#told !== null && appliedIndex >= this.#told.index ? this.#told.atMs : this.#caughtUpMs;
   }
 }
+
+/**
+ * Bounds how stale a leader's state may be. Raft's lease proves only that no other node leads. A leader that is paused
+ * between the commit of an entry and its application can renew that lease on a state that is as old as the pause.
+ */
+export class LeaseLimit {
+  readonly #electionTimeoutMs: number;
+  /** The last time at which this node had applied every entry that it knew to be committed. */
+  #appliedAllMs = Number.NEGATIVE_INFINITY;
+
+  constructor(electionTimeoutMs: number) {
+    this.#electionTimeoutMs = electionTimeoutMs;
+  }
+
+  /**
+   * Returns the end of Raft's lease. While committed entries wait to be applied, the lease ends at the latest one
+   * election timeout after none was waiting.
+   */
+  leaseUntilMs(
+    { commitIndex, leaseUntilMs }: Pick<RaftStatus, 'commitIndex' | 'leaseUntilMs'>,
+    appliedIndex: number,
+    nowMs: number,
+  ): number {
+    if (appliedIndex >= commitIndex) {
+      this.#appliedAllMs = nowMs;
+      return leaseUntilMs;
+    }
+    const limitMs = this.#appliedAllMs + this.#electionTimeoutMs;
+    if (leaseUntilMs > limitMs) return limitMs;
+    return leaseUntilMs;
+  }
+}

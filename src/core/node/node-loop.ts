@@ -32,7 +32,7 @@ import type { Successor } from '../state/tier/succession-state.ts';
 import { AppliedState } from './applied-state.ts';
 import { Coordinator } from './coordinator.ts';
 import type { MasterStanding } from './discovery.ts';
-import { Currency, LeaderWatch, mayDecide } from './leader-watch.ts';
+import { Currency, LeaderWatch, LeaseLimit, mayDecide } from './leader-watch.ts';
 import { configurationIn, configurationOfState, MemberChanges } from './member-changes.ts';
 import { type NodeFigures, type NodeStatus, nodeStatus } from './node-api.ts';
 import { NodeComparison } from './node-comparison.ts';
@@ -144,6 +144,7 @@ export class NodeLoop {
   #nextId: number;
   readonly #leaderWatch = new LeaderWatch();
   readonly #currency: Currency;
+  readonly #leaseLimit: LeaseLimit;
   readonly #comparison: NodeComparison;
   /**
    * For each follower that came back with an older copy of its disk: the earliest time at which its readmission may be
@@ -163,6 +164,7 @@ export class NodeLoop {
     this.#comparison.adoptMembers(this.state());
     this.#inbox = new Inbox(options.inboxInputs);
     this.#currency = new Currency(options.raft.electionTimeoutMs);
+    this.#leaseLimit = new LeaseLimit(options.raft.electionTimeoutMs);
     this.#pending = createPendingRequests(options.requestTimeoutMs);
     this.#snapshots = new Snapshots(options, this.#raft, this.#applied, this.#out);
     const restartedMs = restored.hardState.term > 0 ? now.monotonicMs : null;
@@ -701,7 +703,8 @@ export class NodeLoop {
    */
   #noticeLeadership(now: Instant): void {
     const status = this.#raft.status();
-    const { term, leader, leaseUntilMs, commitIndex } = status;
+    const { term, leader, commitIndex } = status;
+    const leaseUntilMs = this.#leaseLimit.leaseUntilMs(status, this.state().appliedIndex, now.monotonicMs);
     const leading = mayDecide(status, this.#applied.state()) && !this.#coordinator.isReplaced();
     this.#perform(this.#coordinator.leadership({ term: asTerm(term), leader, leading, leaseUntilMs }, now));
     const { leaderChanged, lostHere } = this.#leaderWatch.update(status, now.monotonicMs);

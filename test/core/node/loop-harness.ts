@@ -171,6 +171,11 @@ export class LoopHarness {
     while (this.#nowMs < end) this.#tick();
   }
 
+  /** Lets time pass in which no node runs, as on a machine that is suspended. */
+  pause(forMs: number): void {
+    this.#nowMs += forMs;
+  }
+
   /** Hands in a request; its reply is read with {@link reply}. */
   request(node: NodeName, request: ClientRequest): string {
     const ticket = this.hand(node, request);

@@ -37,6 +37,37 @@ test('a leader that is cut off calls nothing current once its lease is over, tho
   assert.ok(ledWithoutLease > 0, 'there was such a moment');
 });
 
+const PAUSES_MS = {
+  'a pause that ends its lease': [1_000],
+  'two pauses between which it renews its lease': [300, 300],
+};
+
+for (const [name, pausesMs] of Object.entries(PAUSES_MS))
+  test(`after ${name}, a leader is current only once it has applied its commits`, () => {
+    const { tier, leader } = foundedTier();
+    tier.run(200);
+    const loop = tier.loop(leader);
+    // The leader applies at its next `settle`, so the follower's acknowledgement only commits the entry.
+    tier.onSend = (node) => {
+      tier.holdsSettle ||= node !== leader;
+    };
+    tier.request(leader, set('first'));
+    const { commitIndex } = loop.status(tier.now);
+    assert.equal(loop.state().appliedIndex, commitIndex - 1);
+
+    for (const pauseMs of pausesMs) {
+      tier.pause(pauseMs);
+      tier.run(2 * TICK_MS);
+    }
+    assert.equal(tier.loop(tier.follower()).state().appliedIndex, commitIndex);
+    assert.equal(loop.isCurrent(tier.now), false);
+
+    tier.onSend = () => undefined;
+    tier.releaseSettles();
+    assert.equal(loop.state().appliedIndex, commitIndex);
+    assert.equal(loop.isCurrent(tier.now), true);
+  });
+
 test('a follower answers a read only once it has applied what the leader confirmed', () => {
   const { tier, leader } = foundedTier();
   tier.run(200);

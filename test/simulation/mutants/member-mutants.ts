@@ -66,6 +66,13 @@ const MISTAKES: readonly Omit<Mutant, 'profile'>[] = [
     scenario: 'members-from-a-snapshot',
   },
   {
+    name: 'use-a-renewed-lease-before-the-commits-are-applied',
+    file: 'src/core/node/leader-watch.ts',
+    find: 'if (leaseUntilMs > limitMs) return limitMs;',
+    replace: '',
+    scenario: 'leader-that-resumes-behind-its-commits',
+  },
+  {
     name: 'vote-for-a-log-that-lacks-the-own-admission',
     file: 'src/core/raft/node-state.ts',
     find: 'this.log.isCoveredBy(lastIndex, lastTerm) && this.#coversAdmission(lastIndex, lastTerm)',
