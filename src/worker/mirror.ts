@@ -89,7 +89,7 @@ export class StateMirror {
 
   /**
    * Resolves once the copy has everything that the node had applied at the call. Callers that arrive during a pull
-   * share the next pull.
+   * share the next pull. It also resolves if the pull times out, and `isCurrent` is then false.
    */
   refresh(): Promise<void> {
     this.#nextPull ??= this.#pulling.then(() => {

@@ -142,10 +142,11 @@ export class LeaseLimit {
   }
 
   /**
-   * Returns the end of Raft's lease. While committed entries wait to be applied, the lease ends at the latest one
-   * election timeout after none was waiting.
+   * Records whether all committed entries are applied, and returns the end of the lease. The caller has to call it after
+   * each application of entries. While entries are unapplied, the lease ends at most one election timeout after the
+   * last moment at which all were applied.
    */
-  leaseUntilMs(
+  update(
     { commitIndex, leaseUntilMs }: Pick<RaftStatus, 'commitIndex' | 'leaseUntilMs'>,
     appliedIndex: number,
     nowMs: number,

@@ -704,7 +704,7 @@ export class NodeLoop {
   #noticeLeadership(now: Instant): void {
     const status = this.#raft.status();
     const { term, leader, commitIndex } = status;
-    const leaseUntilMs = this.#leaseLimit.leaseUntilMs(status, this.state().appliedIndex, now.monotonicMs);
+    const leaseUntilMs = this.#leaseLimit.update(status, this.state().appliedIndex, now.monotonicMs);
     const leading = mayDecide(status, this.#applied.state()) && !this.#coordinator.isReplaced();
     this.#perform(this.#coordinator.leadership({ term: asTerm(term), leader, leading, leaseUntilMs }, now));
     const { leaderChanged, lostHere } = this.#leaderWatch.update(status, now.monotonicMs);
