@@ -33,7 +33,7 @@ function removalOf({ state, cluster, author }: Planning, { kind, name }: Dropped
   return {
     topic: step(
       { type: 'topic.remove', cluster, name: topicName(name) },
-      'Its messages stay on the brokers.',
+      'Its messages stay on the brokers, but no consumer gets the unread ones.',
     ),
     rocketmqTopic: step(
       { type: 'rocketmqTopic.remove', name, ...author },

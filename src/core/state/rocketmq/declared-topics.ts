@@ -90,8 +90,10 @@ const addSchema = z.strictObject({
 });
 
 function add(store: MutableMetadata, { topic, near, ...author }: Replicated<typeof addSchema>): Result<null> {
-  if (store.declaredTopics.has(topic.name))
-    return refused('duplicateName', `RocketMQ topic ${topic.name} is declared already.`, { field: 'name' });
+  if (store.declaredTopics.has(topic.name)) {
+    const why = `RocketMQ topic ${topic.name} is declared already. To change its queues or settings, use \`pollux topic set\`.`;
+    return refused('duplicateName', why, { field: 'name' });
+  }
   const checked = checkTopic(store, topic);
   if (!checked.ok) return checked;
   const ruled = near === null ? checked : namingSetTopicNear(store, { topic: topic.name, near, ...author });

@@ -87,7 +87,8 @@ export function checkQueues(store: MetadataState, topic: Topic): Result<null> {
 export function topicAdd(store: MutableMetadata, { topic }: TopicAdd): Result<null> {
   const key = topicKey(topic.cluster, topic.name);
   if (store.topics.has(key)) {
-    return refused('duplicateName', `Topic ${key} exists already.`, { field: 'topic.name' });
+    const why = `Topic ${key} exists already. To change its queues or settings, use \`pollux topic set\`.`;
+    return refused('duplicateName', why, { field: 'topic.name' });
   }
   if (store.topics.size >= LIMITS.topics) {
     return refused('limitReached', `The tier holds ${LIMITS.topics} topics already.`);
