@@ -1,6 +1,6 @@
 /** Turns the findings of one master's maintenance into alerts. */
 import { aboutGroup } from '../../core/alerts/subject.ts';
-import type { MaintenanceRequest } from '../../core/leader/session-requests.ts';
+import type { StreamAlert } from '../../core/leader/session-requests.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';
 import { takeFairly } from '../../core/primitives/fair-limits.ts';
 import { counted, runsText } from '../../core/primitives/figure-text.ts';
@@ -139,8 +139,6 @@ const evictionText = ({ group, memory }: Findings): string | null =>
     ? `${group.master} is near maxmemory, and its policy ${memory.policy} evicts whole queues with their unread messages. Make the master refuse writes instead: ${commandFor(group, 'group align', { set: 'maxmemory-policy=noeviction' })}`
     : null;
 
-type StreamAlert = Extract<MaintenanceRequest, { type: 'streamAlerts' }>['alerts'][number];
-
 /**
  * Keeps up to `alertsPerName` alerts of one name. The applications that own their topics and consumer groups share that
  * limit. The last alert says how many were left out.
@@ -171,8 +169,9 @@ function masterAlerts(findings: Findings): StreamAlert[] {
 /** Alerts for disagreements between the declared topics and the master's Streams. */
 function mismatchAlerts({ state, group, declared, undeclared, vanished }: Findings): StreamAlert[] {
   const about = (topic: string) => ({ kind: 'topic', group: group.key, topic }) as const;
+  const exists = (name: TopicName): boolean => findTopic(state, group.cluster, name) !== null;
   const declare = (name: TopicName, count: number): string => {
-    const verb = findTopic(state, group.cluster, name) === null ? 'topic add' : 'topic set';
+    const verb = exists(name) ? 'topic set' : 'topic add';
     return commandFor({ name, cluster: group.cluster }, verb, { queues: `${group.name}=${count}` });
   };
   const writeOnly = declared.flatMap(({ name, queues }) =>
@@ -185,6 +184,7 @@ function mismatchAlerts({ state, group, declared, undeclared, vanished }: Findin
       ({ topic, queues }): StreamAlert => ({
         name: 'undeclaredStreams',
         subject: about(topic),
+        undeclaredTopic: exists(topic) ? undefined : topic,
         message: `${group.name} holds unread messages of topic ${topic} in queues that are not declared (${runsText(queues)}), so no consumer gets them. Declare those queues: ${declare(topic, Math.max(...queues) + 1)}`,
       }),
     ),

@@ -267,7 +267,9 @@ export class MasterMaintenance {
       // consumer group that was declared before such a message is now known.
       if (topics.length > 0) await this.#shared.nodeApi.refresh();
       const place = { session, time: time.value, elapsedMs: () => this.#nowMs() - askedMs };
-      const batch = topics.slice(at, at + STREAM_LIMITS.topicsAtOnce);
+      // A topic whose settings have changed meanwhile waits for the next sweep, so that its former retention trims
+      // no newer message.
+      const batch = topics.slice(at, at + STREAM_LIMITS.topicsAtOnce).filter((one) => this.#isInForce(one));
       await Promise.all(batch.map((topic) => this.#maintainTopic({ ...place, topic })));
     }
     return hasWork;

@@ -5,7 +5,7 @@ import type { ClientListAnswer } from '../../contract/sessions.ts';
 import type { AlertFinding } from '../alerts/board.ts';
 import type { AlertName } from '../alerts/catalogue.ts';
 import type { Message } from '../detection/message-parts.ts';
-import type { GroupKey } from '../primitives/identifiers.ts';
+import type { GroupKey, TopicName } from '../primitives/identifiers.ts';
 import { clusterNameSchema, countSchema } from '../state/state-parts.ts';
 import type { QueueSet, RateShare, SessionAssignment, SessionReport } from '../streams/session-messages.ts';
 
@@ -171,6 +171,11 @@ export const STREAM_ALERTS = [
   'upkeepFails',
 ] as const;
 
+export type StreamAlert = Extract<AlertFinding, { name: (typeof STREAM_ALERTS)[number] }> & {
+  /** The topic that the alert is about, if the worker's copy of the state has no topic of that name. */
+  readonly undeclaredTopic?: TopicName | undefined;
+};
+
 export const SAMPLED_ALERTS = [
   'queueWithoutReader',
   'queueWithTwoReaders',
@@ -190,7 +195,7 @@ export type MaintenanceRequest =
   | {
       readonly type: 'streamAlerts';
       readonly group: GroupKey;
-      readonly alerts: readonly Extract<AlertFinding, { name: (typeof STREAM_ALERTS)[number] }>[];
+      readonly alerts: readonly StreamAlert[];
     }
   /** All alerts of the governance worker that have one of these names. */
   | {

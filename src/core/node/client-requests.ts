@@ -13,7 +13,7 @@ import type { Requester } from '../leader/effects.ts';
 import type { MoveProbesReport } from '../leader/move-probes.ts';
 import type { ClientRequest, ReplyValue } from '../leader/requests.ts';
 import { proposeForClient } from '../leader/rules.ts';
-import { type MaintenanceRequest, type SessionRequest, STREAM_ALERTS } from '../leader/session-requests.ts';
+import type { MaintenanceRequest, SessionRequest } from '../leader/session-requests.ts';
 import { unreachable } from '../primitives/assert.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
@@ -22,6 +22,7 @@ import { findGroup } from '../state/queries.ts';
 import type { RotationTerms } from '../state/rotations/report-state.ts';
 import type { BrokerGroup } from '../state/state.ts';
 import type { LeaderFeatures } from './leader-features.ts';
+import { setStreamAlerts } from './stream-alerts.ts';
 
 /** The node's loop handles changes of members itself, because they concern Raft. */
 export type CoordinatorRequest = Exclude<ClientRequest, { type: 'changeMembers' }>;
@@ -146,7 +147,7 @@ function handleStreamRequest(
       answerCurrent(context, requester);
       return;
     case 'streamAlerts':
-      setStreamAlerts(context, request, now);
+      setStreamAlerts(context, request.group, request.alerts, now);
       answerCurrent(context, requester);
       return;
     default:
@@ -157,13 +158,4 @@ function handleStreamRequest(
 function answerCurrent(context: Context, requester: Requester): void {
   const { appliedIndex: index } = context.state();
   context.emit({ kind: 'reply', requester, reply: accepted({ kind: 'current', index }) });
-}
-
-function setStreamAlerts(
-  context: Context,
-  { group, alerts }: Extract<MaintenanceRequest, { type: 'streamAlerts' }>,
-  now: Instant,
-): void {
-  if (findGroup(context.state(), group) === null) return;
-  context.alerts.setAll((alert) => isNamed(alert, ...STREAM_ALERTS), alerts, now, group);
 }

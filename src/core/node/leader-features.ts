@@ -21,6 +21,7 @@ import { ExpiringStops } from './expiring-stops.ts';
 import { FailingSendAlerts } from './failing-sends.ts';
 import { GatewayAlerts } from './gateway-alerts.ts';
 import { OutageWatch } from './outage-watch.ts';
+import { clearAlertsOfAddedTopics } from './stream-alerts.ts';
 
 /** Hooks are called on followers too. A feature checks `Context.leads` before it acts. */
 type LeaderFeature = {
@@ -106,6 +107,7 @@ export function createLeaderFeatures(context: Context): LeaderFeatures {
     },
     new GatewayAlerts(context, sessions),
     new FailingSendAlerts(context, sessions),
+    { applied: (applied) => clearAlertsOfAddedTopics(context, applied) },
   ];
   return { all, drills, probedGaps, rotations, brokerSets, sessions };
 }

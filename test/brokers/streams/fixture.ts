@@ -9,6 +9,8 @@ import { MAINTENANCE_TIMING } from '../../../src/brokers/streams/limits.ts';
 import { streamMaintenance } from '../../../src/brokers/streams/maintenance.ts';
 import type { MaintenancePorts } from '../../../src/brokers/streams/master-maintenance.ts';
 import { streamRequests } from '../../../src/brokers/streams/requests.ts';
+import type { StreamAlert } from '../../../src/core/leader/session-requests.ts';
+import type { ClockPort } from '../../../src/core/node/ports.ts';
 import { consumerGroupName, incarnation, replicaId } from '../../../src/core/primitives/identifiers.ts';
 import { accepted } from '../../../src/core/primitives/refusal.ts';
 import { ownershipOf } from '../../../src/core/state/applications/ownership.ts';
@@ -16,6 +18,8 @@ import type { BrokerGroup, Topic } from '../../../src/core/state/state.ts';
 import { systemTimers } from '../../../src/platform/clock.ts';
 import { derivePassword, KEEPER_USER, keeperRules } from '../../../src/redis/access-rules.ts';
 import { type OpenConnection, openConnection, type RedisCommand } from '../../../src/redis/connections.ts';
+import { StateMirror } from '../../../src/worker/mirror.ts';
+import { MirrorSource } from '../../../src/worker/node-side/mirror-source.ts';
 import { type FakeNode, fakeNode, keyOf, must } from '../../http/fake-node.ts';
 import { ANSWER_TIMEOUT_MS, eventually } from '../../support/eventually.ts';
 import type { Machine } from '../../support/machine.ts';
@@ -83,6 +87,19 @@ const recording =
     return { ok: true, value: { ...opened.value, call } };
   };
 
+/** The worker's copy of the state as it is now. No scheduler refreshes this copy, so it lags behind later changes. */
+async function laggingMirror(node: FakeNode, clock: ClockPort): Promise<StateMirror> {
+  const source = new MirrorSource(node, clock);
+  const mirror = new StateMirror({
+    self: node.status().node,
+    clock,
+    pull: async (known) => source.next(known),
+    submit: (request) => node.submit(request),
+  });
+  await mirror.refresh();
+  return mirror;
+}
+
 export async function streamsFixture(t: TestContext, config: readonly string[] = [], machine?: Machine) {
   const node = fakeNode();
   const [a, b] = await Promise.all([
@@ -90,11 +107,11 @@ export async function streamsFixture(t: TestContext, config: readonly string[] =
     masterFor(t, node, 'orders-b', {}),
   ]);
   let alerts: Readonly<Record<string, string>> = {};
-  const everRaised = new Set<string>();
+  const everRaised = new Map<string, StreamAlert>();
   node.answer = (request) => {
     if (request.type === 'streamAlerts' && request.group === keyOf('orders-a')) {
       alerts = Object.fromEntries(request.alerts.map(({ name, message }) => [name, message]));
-      for (const { message } of request.alerts) everRaised.add(message);
+      for (const one of request.alerts) everRaised.set(one.message, one);
     }
     return accepted({ kind: 'current', index: 0 });
   };
@@ -118,10 +135,11 @@ export async function streamsFixture(t: TestContext, config: readonly string[] =
     /** Commands and alerts are those of orders-a. */
     sent,
     alerts: () => alerts,
-    /** The messages of all alerts so far, including those that were cleared again. */
-    everRaised,
+    /** All alerts so far, including those that were cleared again. */
+    everRaised: () => [...everRaised.values()],
     alert: (cause: string, text: RegExp) =>
       eventually(cause, () => assert.match(alerts[cause] ?? JSON.stringify(Object.keys(alerts)), text)),
+    laggingMirror: () => laggingMirror(node, ports.clock),
     port: streamRequests(settings, ports),
     brokerPorts: { redis: settings, clock: ports.clock, openConnection: ports.openConnection },
     /**

@@ -9,8 +9,6 @@ import {
   streamKey,
   vanishedNote,
 } from '../../../src/core/streams/keys.ts';
-import { StateMirror } from '../../../src/worker/mirror.ts';
-import { MirrorSource } from '../../../src/worker/node-side/mirror-source.ts';
 import { eventually } from '../../support/eventually.ts';
 import { fill, queue, readUpTo, streamsFixture } from './fixture.ts';
 
@@ -20,19 +18,6 @@ function setQueues({ node, topic }: Fixture, readQueues: number, writeQueues = r
   const queues = topic().queues.map((one) => ({ ...one, readQueues, writeQueues }));
   node.store.topics.set('default/orders', { ...topic(), queues });
   node.store.appliedIndex += 1;
-}
-
-/** The worker's copy of the state as it is now. No scheduler refreshes this copy, so it lags behind later changes. */
-async function laggingMirror({ node, brokerPorts: { clock } }: Fixture): Promise<StateMirror> {
-  const source = new MirrorSource(node, clock);
-  const mirror = new StateMirror({
-    self: node.status().node,
-    clock,
-    pull: async (known) => source.next(known),
-    submit: (request) => node.submit(request),
-  });
-  await mirror.refresh();
-  return mirror;
 }
 
 const scansIn = ({ sent }: Fixture): number => sent.filter(([name]) => name === 'SCAN').length;
@@ -51,6 +36,7 @@ describe('undeclared Streams', () => {
     setQueues(fixture, 2);
     await alert('undeclaredStreams', /\(2\).*: pollux topic set orders --queues orders-a=3$/);
     assert.equal(scansIn(fixture), 1);
+    assert.ok(fixture.everRaised().every(({ undeclaredTopic }) => undeclaredTopic === undefined));
     await a.xadd(queue(3), '*', 'body', 'late');
     time.nowMs += MAINTENANCE_TIMING.scanMs;
     await alert('undeclaredStreams', /\(2-3\).*orders-a=4$/);
@@ -99,7 +85,7 @@ describe('undeclared Streams', () => {
   it("do not include a topic or a queue that is newer than the worker's copy of the state", async (t) => {
     const fixture = await streamsFixture(t);
     const { a, node, topic, start, alert, rounds, everRaised } = fixture;
-    const mirror = await laggingMirror(fixture);
+    const mirror = await fixture.laggingMirror();
     node.store.topics.set('default/fresh', { ...topic(), name: topicName('fresh') });
     setQueues(fixture, 6);
     await fill(a, streamKey('default', 'fresh', 0), 1);
@@ -109,8 +95,8 @@ describe('undeclared Streams', () => {
     await alert('undeclaredStreams', /topic old/);
     await rounds();
     assert.deepEqual(
-      [...everRaised].map((message) => /of topic (\S+)/.exec(message)?.[1]),
-      ['old'],
+      everRaised().map(({ subject, undeclaredTopic }) => ({ topic: subject.topic, undeclaredTopic })),
+      [{ topic: 'old', undeclaredTopic: 'old' }],
     );
   });
 

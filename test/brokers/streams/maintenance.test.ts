@@ -40,6 +40,22 @@ describe('trimming', () => {
     await holds(a, queue(0), 0);
   });
 
+  it("keeps acknowledged messages for a time that is newer than the worker's copy of the state", async (t) => {
+    const { a, node, topic, start, rounds, retain, laggingMirror } = await streamsFixture(t);
+    // With queues on one master only, the first round trims without waiting for another master.
+    node.store.topics.set('default/orders', { ...topic(), queues: topic().queues.slice(0, 1) });
+    await fill(a, queue(0), 10);
+    retain({ keepAcknowledgedMs: 0 });
+    const mirror = await laggingMirror();
+    retain({ keepAcknowledgedMs: 3_600_000 });
+    await a.xadd(queue(0), `${Date.now() - 60_000}-0`, 'body', 'one minute old');
+    await readUpTo(a, queue(0), 'billing', '$');
+    start(assert.ifError, mirror);
+    await holds(a, queue(0), 1);
+    await rounds();
+    assert.equal(await a.xlen(queue(0)), 1);
+  });
+
   it('is held by a group on another master, until that one is forgotten', async (t) => {
     const { a, b, start, alert, alerts, port, topic } = await streamsFixture(t);
     await fill(a, queue(0), 10);

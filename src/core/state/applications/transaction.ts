@@ -19,8 +19,8 @@ import { APPLICATION_COMMANDS } from './commands.ts';
 import { REQUEST_COMMANDS } from './request-commands.ts';
 
 /**
- * The command types that a transaction may contain. The coordinator sees only the transaction, and not the commands
- * inside it. So do not list a type to which the leader has to react when it is applied.
+ * The command types that a transaction may contain. The coordinator is told only of the transaction, and not of the
+ * commands inside it. So a leader feature that reacts to one of these types has to look into transactions too.
  */
 const APPLY_COMMAND_TYPES = [
   'request.decide',
