@@ -89,14 +89,15 @@ export class StateMirror {
 
   /**
    * Resolves once the copy has everything that the node had applied at the call. Callers that arrive during a pull
-   * share the next pull. It also resolves if the pull times out, and `isCurrent` is then false.
+   * share the next pull. It also resolves if the pull fails, and `isCurrent` is then false.
    */
   refresh(): Promise<void> {
     this.#nextPull ??= this.#pulling.then(() => {
       this.#nextPull = null;
-      // After a failed pull the copy stays as it is, and `isCurrent` stops all work once it is too old. Resetting the
-      // serial makes the next pull fetch the whole state.
+      // After a failed pull the copy stays as it is. Callers take it for refreshed, so it must not count as current.
+      // Resetting the serial makes the next pull fetch the whole state.
       this.#pulling = this.#pull().catch(() => {
+        this.#askedMs = Number.NEGATIVE_INFINITY;
         this.#serial = 0;
       });
       return this.#pulling;

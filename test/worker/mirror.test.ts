@@ -69,7 +69,17 @@ test('a mirror that has not heard from its node for 5 s is not current', async (
   assert.equal(mirror.isCurrent(), false);
   await mirror.refresh();
   assert.equal(mirror.isCurrent(), true);
-  Object.assign(link, { losesAnswer: true, nowMs: 5_000 });
+  link.nowMs = 5_000;
+  assert.equal(mirror.isCurrent(), false);
+});
+
+test('a mirror whose refresh has failed is not current until the next one succeeds', async () => {
+  const { mirror, link } = mirrored();
+  await mirror.refresh();
+  link.losesAnswer = true;
   await mirror.refresh();
   assert.equal(mirror.isCurrent(), false);
+  link.losesAnswer = false;
+  await mirror.refresh();
+  assert.equal(mirror.isCurrent(), true);
 });

@@ -13,7 +13,7 @@ import type { BrokerGroup, Topic } from '../../core/state/state.ts';
 import type { TopicState } from '../../core/state/topic-view.ts';
 import { partyOfAlert } from '../../core/topics/limited-alerts.ts';
 import type { InfoFields } from '../../redis/info-report.ts';
-import { ownerOf } from './catalog.ts';
+import { ownerOf, queueCountOn } from './catalog.ts';
 import { STREAM_LIMITS } from './limits.ts';
 import { limitsOf, type RetentionHold, type RetentionResult } from './retention.ts';
 import type { Stall } from './stalls.ts';
@@ -166,8 +166,19 @@ function masterAlerts(findings: Findings): StreamAlert[] {
   return messages.flatMap(([name, message]) => (message === null ? [] : { name, subject, message }));
 }
 
+/** Leaves out the queues that were declared after the scan last compared its findings with the state. */
+function stillUndeclared({ state, group, undeclared }: Findings): UndeclaredQueues[] {
+  return undeclared.flatMap((found) => {
+    const topic = findTopic(state, group.cluster, found.topic);
+    const declaredCount = topic === null ? 0 : queueCountOn(topic, group.key);
+    const queues = found.queues.filter((queue) => queue >= declaredCount);
+    return queues.length === 0 ? [] : { ...found, queues };
+  });
+}
+
 /** Alerts for disagreements between the declared topics and the master's Streams. */
-function mismatchAlerts({ state, group, declared, undeclared, vanished }: Findings): StreamAlert[] {
+function mismatchAlerts(findings: Findings): StreamAlert[] {
+  const { state, group, declared, vanished } = findings;
   const about = (topic: string) => ({ kind: 'topic', group: group.key, topic }) as const;
   const exists = (name: TopicName): boolean => findTopic(state, group.cluster, name) !== null;
   const declare = (name: TopicName, count: number): string => {
@@ -180,7 +191,7 @@ function mismatchAlerts({ state, group, declared, undeclared, vanished }: Findin
     ),
   );
   return [
-    ...undeclared.map(
+    ...stillUndeclared(findings).map(
       ({ topic, queues }): StreamAlert => ({
         name: 'undeclaredStreams',
         subject: about(topic),

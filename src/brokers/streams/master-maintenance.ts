@@ -267,8 +267,8 @@ export class MasterMaintenance {
       // consumer group that was declared before such a message is now known.
       if (topics.length > 0) await this.#shared.nodeApi.refresh();
       const place = { session, time: time.value, elapsedMs: () => this.#nowMs() - askedMs };
-      // A topic whose settings have changed meanwhile waits for the next sweep, so that its former retention trims
-      // no newer message.
+      // A topic whose settings have changed meanwhile waits for the next sweep. Otherwise its former retention
+      // would trim messages that were written after the change.
       const batch = topics.slice(at, at + STREAM_LIMITS.topicsAtOnce).filter((one) => this.#isInForce(one));
       await Promise.all(batch.map((topic) => this.#maintainTopic({ ...place, topic })));
     }

@@ -1,7 +1,7 @@
 /**
  * Puts the worker's alerts about Streams on the leader's board. The worker learns of a new topic a second or two late.
- * An application that declares a removed topic again would get the topic's `undeclaredStreams` alert in that time, so
- * the leader itself ends that alert with the declaration.
+ * If an application declares a removed topic again, its owner's webhook would be sent the topic's `undeclaredStreams`
+ * alert in that time. So the leader itself clears that alert when it applies the declaration.
  */
 import { isNamed } from '../alerts/board.ts';
 import type { Context } from '../leader/context.ts';

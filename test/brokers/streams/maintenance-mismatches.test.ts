@@ -82,14 +82,16 @@ describe('undeclared Streams', () => {
     assert.equal(scansIn(fixture), scans);
   });
 
-  it("do not include a topic or a queue that is newer than the worker's copy of the state", async (t) => {
+  it("do not include a topic that is newer than the worker's copy of the state", async (t) => {
     const fixture = await streamsFixture(t);
     const { a, node, topic, start, alert, rounds, everRaised } = fixture;
+    const orders = topic();
+    // With no topic to trim, only the scan refreshes the mirror.
+    node.store.topics.clear();
     const mirror = await fixture.laggingMirror();
-    node.store.topics.set('default/fresh', { ...topic(), name: topicName('fresh') });
-    setQueues(fixture, 6);
-    await fill(a, streamKey('default', 'fresh', 0), 1);
-    await fill(a, queue(5), 1);
+    node.store.topics.set('default/orders', orders);
+    node.store.appliedIndex += 1;
+    await fill(a, queue(0), 1);
     await fill(a, streamKey('default', 'old', 0), 1);
     start(assert.ifError, mirror);
     await alert('undeclaredStreams', /topic old/);
@@ -97,6 +99,23 @@ describe('undeclared Streams', () => {
     assert.deepEqual(
       everRaised().map(({ subject, undeclaredTopic }) => ({ topic: subject.topic, undeclaredTopic })),
       [{ topic: 'old', undeclaredTopic: 'old' }],
+    );
+  });
+
+  it('are not reported again by the round in which the worker learns of their topic', async (t) => {
+    const fixture = await streamsFixture(t);
+    const { a, node, topic, start, alert, everRaised } = fixture;
+    await fill(a, queue(0), 1);
+    await fill(a, streamKey('default', 'old', 0), 1);
+    // Only the trimming of the topic orders refreshes this mirror, in the middle of each round.
+    start(assert.ifError, await fixture.laggingMirror());
+    await alert('undeclaredStreams', /topic add old/);
+    node.store.topics.set('default/old', { ...topic(), name: topicName('old') });
+    node.store.appliedIndex += 1;
+    await noAlert(fixture);
+    assert.deepEqual(
+      everRaised().map(({ undeclaredTopic }) => undeclaredTopic),
+      ['old'],
     );
   });
 
