@@ -5,6 +5,22 @@ import type { StatusAnswer } from '../../src/contract/status.ts';
 import { eventually } from '../support/eventually.ts';
 import { isWhole, operate, prepareGround } from '../support/ground.ts';
 import { startManualPager } from '../support/manual-pager.ts';
+import type { RedisServer } from '../support/redis-server.ts';
+
+const FILLER_BYTES = 100_000;
+
+/**
+ * Writes until the master's replication backlog has dropped the start of its stream, so that the old master needs a
+ * full resync. Otherwise the kind of resync would depend on whether the old master pings its slaves before it is fenced.
+ */
+async function overflowBacklog(master: RedisServer): Promise<void> {
+  const client = master.client();
+  await eventually('the backlog has overflowed', async () => {
+    await client.set('filler', 'x'.repeat(FILLER_BYTES));
+    const firstOffset = /repl_backlog_first_byte_offset:(\d+)/.exec(await client.info('replication'))?.[1];
+    return Number(firstOffset) > FILLER_BYTES;
+  }).finally(() => client.disconnect());
+}
 
 test('an operator takes back the stop for a recovery that was given up, and then its servers', async (t) => {
   const layout = [{ group: 'orders', sites: ['idc-a', 'idc-b', 'idc-b'] as const }];
@@ -42,6 +58,7 @@ test('an operator takes back the stop for a recovery that was given up, and then
   await eventually('the new tier has a master', () =>
     operate(ground, 'group failover orders --unsafe --to orders-2'),
   );
+  await overflowBacklog(second.redis);
   first.redis.signal('SIGCONT');
   await eventually('the new tier has the group', async () => isWhole(await ground.group('orders')));
   await eventually('the new tier has paged', () =>
@@ -70,6 +87,9 @@ test('an operator takes back the stop for a recovery that was given up, and then
     await eventually(`${id} is taken`, () => atOldTier(`server take orders ${id} --unsafe`));
   await atOldTier(`server remove orders ${scrapped.id} --no-wait`);
   await atOldTier(`group failover orders --unsafe --to ${first.id}`);
+  // After its full resync, the old master cannot prove that it has every write of the scrapped server.
+  assert.match(await alertOf('retained'), /: pollux server resync orders orders-3$/);
+  await atOldTier(`server resync orders ${scrapped.id}`);
   await eventually('the old tier has the group', async () => {
     const group = await ground.group('orders');
     const { phase, syncSets, serverChanges, alerts } = group;
