@@ -107,16 +107,15 @@ describe('undeclared Streams', () => {
     const { a, node, topic, start, alert, everRaised } = fixture;
     await fill(a, queue(0), 1);
     await fill(a, streamKey('default', 'old', 0), 1);
+    await fill(a, streamKey('default', 'old', 5), 1);
     // Only the trimming of the topic orders refreshes this mirror, in the middle of each round.
     start(assert.ifError, await fixture.laggingMirror());
     await alert('undeclaredStreams', /topic add old/);
     node.store.topics.set('default/old', { ...topic(), name: topicName('old') });
     node.store.appliedIndex += 1;
-    await noAlert(fixture);
-    assert.deepEqual(
-      everRaised().map(({ undeclaredTopic }) => undeclaredTopic),
-      ['old'],
-    );
+    await alert('undeclaredStreams', /\(5\).*topic set old/);
+    const aboutDeclaredTopic = everRaised().filter(({ undeclaredTopic }) => undeclaredTopic === undefined);
+    assert.equal(aboutDeclaredTopic.length, 1, 'no alert has named queue 0 since its declaration');
   });
 
   it('include the queue of a delayed message that falls due after its topic has gone', async (t) => {
