@@ -127,7 +127,7 @@ export class MasterMaintenance {
     this.#shared = shared;
     this.#clock = new ClockWatch(shared.clock);
     const ports = { ...shared, nowMs: () => this.#nowMs() };
-    this.#scan = new UndeclaredScan(group, { ...ports, refreshCatalog: () => shared.nodeApi.refresh() });
+    this.#scan = new UndeclaredScan(group, ports);
     this.#vanishWatch = new VanishWatch(ports);
     this.#repeat('round', 0);
     this.#repeat('delivery', shared.timing.delayedMs);
@@ -279,6 +279,9 @@ export class MasterMaintenance {
   async #scanFor(session: MasterSession): Promise<void> {
     const advanced = await this.#scan.advance(session);
     this.#scanFailure = advanced.ok ? this.#scan.refusal : advanced.refusal;
+    // The worker's copy of the state lags by about a second, and producers write to a queue as soon as it is declared.
+    // So the alerts have to compare the scan's findings with declarations that were read after the scan.
+    if (this.#scan.found.length > 0) await this.#shared.nodeApi.refresh();
   }
 
   /**

@@ -47,13 +47,7 @@ export const placeholderTopic = (cluster: ClusterName, name: TopicName): Topic =
 });
 
 type Queue = { readonly topic: TopicName; readonly queue: number };
-type Ports = {
-  readonly catalog: Catalog;
-  readonly timing: MaintenanceTiming;
-  /** Resolves once `catalog` has everything that the node had applied at the call. */
-  refreshCatalog(): Promise<void>;
-  nowMs(): number;
-};
+type Ports = { readonly catalog: Catalog; readonly timing: MaintenanceTiming; nowMs(): number };
 
 const scanReply = z.tuple([textReply, z.array(textReply)]);
 const NO_TOPICS: readonly Topic[] = [];
@@ -131,19 +125,12 @@ export class UndeclaredScan {
       return noted;
     }
     await this.#scan(session);
-    const due = [...this.#candidates].slice(0, SCAN.checksPerRound);
-    const checked = await allOf(due.map(([key, queue]) => this.#check(session, key, queue)));
-    if (due.some(([key]) => this.#found.has(key))) await this.#dropNewlyDeclared();
+    const checked = await allOf(
+      [...this.#candidates]
+        .slice(0, SCAN.checksPerRound)
+        .map(([key, queue]) => this.#check(session, key, queue)),
+    );
     return checked.ok ? this.#store(session) : checked;
-  }
-
-  /**
-   * The catalog lags behind the node by about a second, and producers write to a queue as soon as it is declared. So a
-   * Stream counts as undeclared only by declarations that were read after the Stream was checked.
-   */
-  async #dropNewlyDeclared(): Promise<void> {
-    await this.#ports.refreshCatalog();
-    this.followDeclarations();
   }
 
   #isDeclared({ topic, queue }: Queue): boolean {

@@ -9,13 +9,13 @@ import { STREAM_ALERTS, type StreamAlert } from '../leader/session-requests.ts';
 import type { GroupKey } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import type { AppliedCommand } from '../state/apply.ts';
-import { findGroup, topicKey } from '../state/queries.ts';
+import { findGroup, findTopic } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState } from '../state/state.ts';
 
 /** Whether the alert is about a topic that the worker took for undeclared, and that has queues on the group by now. */
 function isOutdated(state: MetadataState, group: BrokerGroup, alert: StreamAlert): boolean {
   if (alert.undeclaredTopic === undefined) return false;
-  const topic = state.topics.get(topicKey(group.cluster, alert.undeclaredTopic));
+  const topic = findTopic(state, group.cluster, alert.undeclaredTopic);
   return topic?.queues.some((queues) => queues.group === group.key) ?? false;
 }
 

@@ -108,7 +108,7 @@ describe('undeclared Streams', () => {
     await fill(a, queue(0), 1);
     await fill(a, streamKey('default', 'old', 0), 1);
     await fill(a, streamKey('default', 'old', 5), 1);
-    // Only the trimming of the topic orders refreshes this mirror, in the middle of each round.
+    // Only the rounds refresh this mirror, and they do so after the scan.
     start(assert.ifError, await fixture.laggingMirror());
     await alert('undeclaredStreams', /topic add old/);
     node.store.topics.set('default/old', { ...topic(), name: topicName('old') });
