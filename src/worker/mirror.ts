@@ -89,12 +89,12 @@ export class StateMirror {
 
   /**
    * Resolves once the copy has everything that the node had applied at the call. Callers that arrive during a pull
-   * share the next pull. It also resolves if the pull fails, and `isCurrent` is then false.
+   * share the next pull. The promise also resolves if the pull fails, and `isCurrent` is then false.
    */
   refresh(): Promise<void> {
     this.#nextPull ??= this.#pulling.then(() => {
       this.#nextPull = null;
-      // After a failed pull the copy stays as it is. Callers take it for refreshed, so it must not count as current.
+      // After a failed pull the copy may lack changes that the caller relies on, so the copy must not count as current.
       // Resetting the serial makes the next pull fetch the whole state.
       this.#pulling = this.#pull().catch(() => {
         this.#askedMs = Number.NEGATIVE_INFINITY;

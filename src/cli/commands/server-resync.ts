@@ -64,7 +64,8 @@ export const serverResync: Complete = (command, register) =>
         answer.value,
         lineList([
           ...(finding === undefined ? [] : [finding.detail]),
-          `${replica} is released: unless it is being removed, the master's data replaces its own, and then it joins the sync set`,
+          `${replica} is released: the master's data replaces its own, and then it joins the sync set`,
+          `if you have ordered the removal of ${replica}, that removal continues instead`,
         ]),
       );
     },

@@ -142,9 +142,9 @@ export class LeaseLimit {
   }
 
   /**
-   * Records whether all committed entries are applied, and returns the end of the lease. The caller has to call it after
-   * each application of entries. While entries are unapplied, the lease ends at most one election timeout after the
-   * last moment at which all were applied.
+   * Records whether all committed entries are applied, and returns the end of the lease. Call this method whenever
+   * entries have been applied. While committed entries are unapplied, the lease ends at most one election timeout after
+   * the last moment at which all entries were applied.
    */
   update(
     { commitIndex, leaseUntilMs }: Pick<RaftStatus, 'commitIndex' | 'leaseUntilMs'>,
