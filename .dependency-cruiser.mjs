@@ -36,11 +36,11 @@ const mayImport = {
   'src/core/state': [...core('primitives', 'access', 'streams', 'broker-config'), ...npm('zod')],
   'src/core/detection': [...core('primitives', 'state'), ...npm('zod')],
   'src/core/routing': core('primitives', 'streams', 'state'),
-  'src/core/applications': [
+  'src/governance/applications': [
     ...core('primitives', 'access', 'alerts', 'streams', 'state', 'routing', 'leader', 'topics'),
     ...npm('zod'),
   ],
-  'src/core/topics': [
+  'src/governance/topics': [
     ...core('primitives', 'access', 'alerts', 'streams', 'broker-config', 'state', 'routing', 'leader'),
     ...npm('zod'),
   ],
@@ -80,7 +80,7 @@ const mayImport = {
   'src/reports': [...core('primitives'), '^src/contract/'],
   'src/net/inbound': [...core('primitives', 'access', 'routing'), node],
   'src/net/outbound': [node],
-  'src/brokers': [
+  'src/governance/brokers': [
     inbound,
     ...edge,
     ...core('topics'),
@@ -103,7 +103,7 @@ const mayImport = {
     ...core('primitives'),
     '^src/core/(state/applications/bounds|topics/flows/losses)',
     '^src/(sdk|contract)/',
-    '^src/brokers/(kafka/client/(library|records)|rocketmq/own-property)',
+    '^src/governance/brokers/(kafka/client/(library|records)|rocketmq/own-property)',
     '^src/platform/(disk-log/durable-names|engine-flags)',
     ...npm('@duckdb', '@aws-sdk', 'p-limit', 'zod'),
     node,
@@ -120,12 +120,12 @@ const mayImport = {
   'src/http': [
     '^src/reports/',
     '^src/backup/',
-    '^src/worker/governance-port',
+    '^src/governance/worker/governance-port',
     inbound,
     turns,
     ...edge,
     ...core('adoption', 'topics', 'applications', 'failover/rocketmq', 'sessions', 'what-if'),
-    '^src/core/failover/redis/site-moves/set-redirects',
+    '^src/core/site-moves/set-redirects',
     '^src/contract/',
     ...npm('fastify', 'zod'),
     node,
@@ -136,7 +136,7 @@ const mayImport = {
   'src/rocketmq/wire': [...core('primitives'), ...npm('zod'), node],
   'src/rocketmq/listener': [inbound, ...edge, ...core('failover/rocketmq'), '^src/rocketmq/wire/', node],
   'src/rocketmq/client': [outbound, inbound, ...edge, '^src/rocketmq/wire/', node],
-  'src/worker': [
+  'src/governance/worker': [
     inbound,
     outbound,
     '^src/contract/what-if',
@@ -145,7 +145,7 @@ const mayImport = {
     '^src/redis/',
     '^src/rocketmq/(wire|client)/',
     '^src/reports/',
-    '^src/brokers/',
+    '^src/governance/brokers/',
     ...npm('birpc', 'p-limit', 'uuid', 'zod', '@platformatic'),
     node,
   ],
@@ -162,8 +162,8 @@ const mayImport = {
     outbound,
     ...core('primitives', 'access', 'streams'),
     '^src/contract/',
-    '^src/brokers/(kafka|streams)/client/',
-    '^src/brokers/rocketmq/own-property',
+    '^src/governance/brokers/(kafka|streams)/client/',
+    '^src/governance/brokers/rocketmq/own-property',
     ...npm(
       'ioredis',
       'node',

@@ -1,5 +1,5 @@
-/** Replaces `src/brokers/kafka/client/library-source.ts`. The library is part of the bundle, and is still run only on first use. */
-import type * as replaced from '../../src/brokers/kafka/client/library-source.ts';
+/** Replaces `src/governance/brokers/kafka/client/library-source.ts`. The library is part of the bundle, and is still run only on first use. */
+import type * as replaced from '../../src/governance/brokers/kafka/client/library-source.ts';
 
 export const IS_KAFKA_BUILT_IN: typeof replaced.IS_KAFKA_BUILT_IN = true;
 

@@ -1,8 +1,8 @@
 /** The manual's page of alerts, made from the catalogue. It has one section for each party that has to act. */
 import { ALERTS, type AlertEntry, SEVERITIES } from '../../src/core/alerts/catalogue.ts';
 import type { SubjectKind } from '../../src/core/alerts/subject.ts';
-import { awaitsOperators, isForOwners } from '../../src/core/applications/alert-owners.ts';
 import { sortedBy } from '../../src/core/primitives/lists.ts';
+import { awaitsOperators, isForOwners } from '../../src/governance/paging/alert-owners.ts';
 import { code, pageTitle, table } from './markdown.ts';
 
 const PARTIES = {

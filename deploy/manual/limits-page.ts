@@ -1,16 +1,16 @@
 /** The manual's page of limits. It lists those that a user can reach, and takes each value from the code. */
 
-import { WEEKLY_LIMITS } from '../../src/core/applications/report/limits.ts';
-import { SERVICE_LIMITS } from '../../src/core/applications/services/limits.ts';
 import { APPLICATION_LIMITS } from '../../src/core/primitives/applications.ts';
 import { DECOMPRESSION_LIMITS } from '../../src/core/primitives/decompression-limits.ts';
 import { PROTECTED_SHARE } from '../../src/core/primitives/fair-limits.ts';
 import { LIMITS, STATE_SHARES, type StateShare } from '../../src/core/primitives/limits.ts';
 import { JAVA_CALLER_LIMITS, RATE_LIMITS, SESSION_LIMITS } from '../../src/core/sessions/limits.ts';
 import { NOTIFICATION_LIMITS } from '../../src/core/state/applications/notifications.ts';
-import { FLOW_LIMITS } from '../../src/core/topics/flows/limits.ts';
-import { GOVERNANCE_LIMITS } from '../../src/core/topics/limits.ts';
 import { GATEWAY_LIMITS } from '../../src/gateway/limits.ts';
+import { WEEKLY_LIMITS } from '../../src/governance/applications/report/limits.ts';
+import { SERVICE_LIMITS } from '../../src/governance/applications/services/limits.ts';
+import { FLOW_LIMITS } from '../../src/governance/topics/flows/limits.ts';
+import { GOVERNANCE_LIMITS } from '../../src/governance/topics/limits.ts';
 import { REMOTING_LIMITS } from '../../src/rocketmq/wire/limits.ts';
 import { SDK_LIMITS } from '../../src/sdk/limits.ts';
 import { code, numberText, pageTitle, table } from './markdown.ts';

@@ -1,7 +1,8 @@
 /** Loads the optional packages that the archive needs. */
-import { loadKafka } from '../brokers/kafka/client/library.ts';
+
 import type { RouteAnswer } from '../contract/routes.ts';
 import { messageOf } from '../core/primitives/error-message.ts';
+import { loadKafka } from '../governance/brokers/kafka/client/library.ts';
 import { loadRocketmq } from '../sdk/external/rocketmq-client.ts';
 import { requirePackage } from '../sdk/optional-packages.ts';
 import { ArchiveError } from './archive-error.ts';

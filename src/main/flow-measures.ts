@@ -2,10 +2,10 @@
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import type { NodeApi } from '../core/node/node-api.ts';
 import type { ClockPort } from '../core/node/ports.ts';
-import { FLOW_LIMITS } from '../core/topics/flows/limits.ts';
-import type { FlowRow } from '../core/topics/flows/views.ts';
+import { FLOW_LIMITS } from '../governance/topics/flows/limits.ts';
+import type { FlowRow } from '../governance/topics/flows/views.ts';
+import type { GovernancePort } from '../governance/worker/governance-port.ts';
 import type { MetricsRegistry } from '../platform/metrics.ts';
-import type { GovernancePort } from '../worker/governance-port.ts';
 
 const FLOW_METRIC_LIMITS = {
   flowsPerTurn: 200,

@@ -9,7 +9,6 @@ import { followsCutLine, lostIdcsIn } from '../core/alerts/consequences.ts';
 import { isOutage } from '../core/alerts/outages.ts';
 import { impactOf } from '../core/alerts/page-text.ts';
 import { ALERT_CODES } from '../core/alerts/released.ts';
-import { ownerOfAlerts } from '../core/applications/alert-owners.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
 import { SERVER_STATES, type ServerHealth } from '../core/node/server-health.ts';
 import { judgeHealth } from '../core/node/tier-health.ts';
@@ -20,6 +19,7 @@ import { type Steps, VALUE_WORK_BYTES } from '../core/primitives/steps.ts';
 import { pushTo } from '../core/routing/allocate.ts';
 import { acknowledgingCount } from '../core/state/queries.ts';
 import type { BrokerGroup } from '../core/state/state.ts';
+import { ownerOfAlerts } from '../governance/paging/alert-owners.ts';
 import type { MetricsRegistry } from '../platform/metrics.ts';
 import { LARGE_STEP } from '../platform/turns.ts';
 

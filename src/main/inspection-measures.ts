@@ -4,10 +4,10 @@
  */
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import type { NodeApi } from '../core/node/node-api.ts';
-import type { TopicMeasures } from '../core/topics/flows/views.ts';
-import type { GroupHealth, InspectionView } from '../core/topics/inspection/views.ts';
+import type { TopicMeasures } from '../governance/topics/flows/views.ts';
+import type { GroupHealth, InspectionView } from '../governance/topics/inspection/views.ts';
+import type { GovernancePort } from '../governance/worker/governance-port.ts';
 import type { MetricsRegistry } from '../platform/metrics.ts';
-import type { GovernancePort } from '../worker/governance-port.ts';
 
 const INSPECTION_METRIC_LIMITS = {
   /** The most groups that are exported, the worst first. */

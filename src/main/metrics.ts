@@ -23,13 +23,13 @@ import {
   suspicionOutcomeSchema,
 } from '../core/state/state.ts';
 import { isNote } from '../core/state/tier/history.ts';
+import type { GovernancePort } from '../governance/worker/governance-port.ts';
 import type { MetricsPage } from '../http/endpoint.ts';
 import type { OutputFigures } from '../platform/line-output.ts';
 import type { NodeLogger } from '../platform/logger.ts';
 import { createMetrics, type MetricsRegistry } from '../platform/metrics.ts';
 import type { AnswerTimes } from '../platform/peers/answer-times.ts';
 import { inSlices, LARGE_STEP } from '../platform/turns.ts';
-import type { GovernancePort } from '../worker/governance-port.ts';
 import { brokerMeasures } from './broker-measures.ts';
 import { flowMeasures } from './flow-measures.ts';
 import { setHealth } from './health-measures.ts';

@@ -19,6 +19,8 @@ import type { RestoredLog } from '../core/raft/types.ts';
 import type { BrokerGroupKind, MetadataState } from '../core/state/state.ts';
 import { FEATURE_LEVEL } from '../core/state/state-parts.ts';
 import { rankOf } from '../core/state/tier/succession.ts';
+import type { GovernancePort } from '../governance/worker/governance-port.ts';
+import type { Governance } from '../governance/worker/node-side/governance.ts';
 import { HttpBrokers } from '../heartbeat/http-brokers.ts';
 import { BackgroundTimers } from '../platform/background-timers.ts';
 import { systemClock, systemTimers } from '../platform/clock.ts';
@@ -29,8 +31,6 @@ import { createLogger, type Logger, type NodeLogger } from '../platform/logger.t
 import { type TcpTransport, tcpTransport } from '../platform/peers/transport.ts';
 import { createRedisDriver } from '../redis/redis-driver.ts';
 import { BrokerClient } from '../rocketmq/client/broker-client.ts';
-import type { GovernancePort } from '../worker/governance-port.ts';
-import type { Governance } from '../worker/node-side/governance.ts';
 import { measuredDrivers } from './broker-measures.ts';
 import { type Configuration, ConfigurationError } from './config.ts';
 import { hostAndPort } from './config-schema.ts';

@@ -1,11 +1,11 @@
-/** Keeps a node's record of its pages (`core/applications/own-pages.ts`) in a file of the data directory. */
+/** Keeps a node's record of its pages (`governance/paging/own-pages.ts`) in a file of the data directory. */
 import { readFileSync } from 'node:fs';
 import { rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { type PageRecord, pageRecordSchema } from '../core/applications/own-pages.ts';
 import { messageOf } from '../core/primitives/error-message.ts';
+import { type PageRecord, pageRecordSchema } from '../governance/paging/own-pages.ts';
+import type { PageStore } from '../governance/worker/node-side/notifications.ts';
 import type { Logger } from '../platform/logger.ts';
-import type { PageStore } from '../worker/node-side/notifications.ts';
 
 const FILE = 'open-pages.json';
 

@@ -1,10 +1,10 @@
 /** The metrics of services' hosts and calls. Only the leader has them, so each resource has one series. */
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
-import type { ResourceFigures, ServiceMeasures } from '../core/applications/services/figures.ts';
-import { SERVICE_LIMITS } from '../core/applications/services/limits.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
+import type { ResourceFigures, ServiceMeasures } from '../governance/applications/services/figures.ts';
+import { SERVICE_LIMITS } from '../governance/applications/services/limits.ts';
+import type { GovernancePort } from '../governance/worker/governance-port.ts';
 import type { MetricsRegistry } from '../platform/metrics.ts';
-import type { GovernancePort } from '../worker/governance-port.ts';
 
 const SERVICE_METRIC_LIMITS = {
   servicesPerTurn: 50,

@@ -5,18 +5,18 @@
 
 import { createHmac } from 'node:crypto';
 import type { ConnectionOptions } from 'node:tls';
-import type { BrokerAccessPorts } from '../brokers/host.ts';
-import { OPERATORS } from '../core/applications/notices.ts';
 import { DEFAULT_CLUSTER } from '../core/primitives/command-line.ts';
 import { clusterName, nodeName, siteName } from '../core/primitives/identifiers.ts';
 import { type AddressTable, buildAddressTable } from '../core/routing/idc-of-address.ts';
+import type { BrokerAccessPorts } from '../governance/brokers/host.ts';
+import { OPERATORS } from '../governance/paging/notices.ts';
+import type { WebhookSettings } from '../governance/worker/notifications/settings.ts';
+import { targetOf } from '../governance/worker/notifications/webhook-call.ts';
 import { type RenewalLog, withRenewedCertificates } from '../net/outbound/certificates.ts';
 import type { RedisDriverOptions } from '../redis/redis-driver.ts';
 import type { SentinelClientOptions } from '../redis/sentinel-client.ts';
 import { subscriberTimeoutMs } from '../sentinel/events/stale-watch.ts';
 import type { SentinelListenerOptions, SentinelUserSettings } from '../sentinel/ports.ts';
-import type { WebhookSettings } from '../worker/notifications/settings.ts';
-import { targetOf } from '../worker/notifications/webhook-call.ts';
 import { type Configuration, ConfigurationError } from './config.ts';
 import { type ClientTlsSection, hostAndPort, STOCK_POLL_MS } from './config-schema.ts';
 import type { SecretReader } from './operator-token.ts';

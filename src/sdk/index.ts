@@ -4,10 +4,11 @@
  *
  * `pollux/admin` is admin-client.ts, and `pollux/contract` is ../contract/index.ts.
  */
-export type { KafkaRecord } from '../brokers/kafka/client/records.ts';
+
 export type { AllocationAnswer } from '../contract/allocation.ts';
 export type { RouteAnswer, RouteGroup } from '../contract/routes.ts';
 export type { Refusal, RefusalCode, Result } from '../core/primitives/refusal.ts';
+export type { KafkaRecord } from '../governance/brokers/kafka/client/records.ts';
 export { Consumer } from './consumer.ts';
 export type { BatchHandler, Delivery, Handler, StartFrom } from './consuming/delivery.ts';
 export type { LoopDelivery } from './consuming/message-loop.ts';

@@ -4,8 +4,6 @@
  * Invariant: once an attempt may have written a message, no later refusal makes its outcome `refused`.
  */
 
-import { chooseQueue, type QueueChoice } from '../brokers/streams/client/queue-choice.ts';
-import { needsFence, writeCommand } from '../brokers/streams/client/write-command.ts';
 import type { RouteAnswer } from '../contract/routes.ts';
 import { nameSchema } from '../contract/scalars.ts';
 import { unknownKindRefusal } from '../core/primitives/broker-kinds.ts';
@@ -14,6 +12,8 @@ import { allowsWrites } from '../core/primitives/permissions.ts';
 import { type Result, refused } from '../core/primitives/refusal.ts';
 import { ORIGIN_FIELD } from '../core/streams/origin.ts';
 import { OUTDATED_ROUTE } from '../core/streams/queue-changes.ts';
+import { chooseQueue, type QueueChoice } from '../governance/brokers/streams/client/queue-choice.ts';
+import { needsFence, writeCommand } from '../governance/brokers/streams/client/write-command.ts';
 import { type ExternalOptions, outgoingOf, type RouteCluster } from './external/port.ts';
 import { ExternalWriters } from './external/writers.ts';
 import { GroupChannels, type GroupChannelsSettings } from './group-channels.ts';

@@ -4,10 +4,10 @@
  * The write adds `from` (`core/streams/origin.ts`). Fields that are not known are ignored.
  */
 
-import type { KafkaRecord } from '../brokers/kafka/client/records.ts';
-import { entryFields } from '../brokers/streams/client/write-command.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import { ONLY_FOR_FIELD } from '../core/streams/keys.ts';
+import type { KafkaRecord } from '../governance/brokers/kafka/client/records.ts';
+import { entryFields } from '../governance/brokers/streams/client/write-command.ts';
 import { SDK_LIMITS } from './limits.ts';
 
 export type Properties = Readonly<Record<string, string>>;

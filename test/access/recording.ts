@@ -1,17 +1,17 @@
 /** Mocks of the brokers and of the leader. They record each request, and carry none out. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { BrokerOf } from '../../src/brokers/kinds.ts';
-import type { Subscription, TopicBroker } from '../../src/brokers/port.ts';
 import type { ClientReply, ClientRequest } from '../../src/core/leader/requests.ts';
 import type { MessageLife } from '../../src/core/primitives/message-life.ts';
 import { accepted, refused } from '../../src/core/primitives/refusal.ts';
 import { ownershipOf } from '../../src/core/state/applications/ownership.ts';
 import type { TopicPlace } from '../../src/core/state/topic-view.ts';
-import type { FeaturePorts } from '../../src/worker/feature.ts';
-import type { GovernancePort } from '../../src/worker/governance-port.ts';
-import { messageViews } from '../../src/worker/messages/requests.ts';
-import { messageCalls } from '../../src/worker/node-side/messages.ts';
-import type { NodeSide } from '../../src/worker/node-side/ports.ts';
+import type { BrokerOf } from '../../src/governance/brokers/kinds.ts';
+import type { Subscription, TopicBroker } from '../../src/governance/brokers/port.ts';
+import type { FeaturePorts } from '../../src/governance/worker/feature.ts';
+import type { GovernancePort } from '../../src/governance/worker/governance-port.ts';
+import { messageViews } from '../../src/governance/worker/messages/requests.ts';
+import { messageCalls } from '../../src/governance/worker/node-side/messages.ts';
+import type { NodeSide } from '../../src/governance/worker/node-side/ports.ts';
 import { IDLE_GOVERNANCE } from '../http/fake-governance.ts';
 import type { FakeNode } from '../http/fake-node.ts';
 

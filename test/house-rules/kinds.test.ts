@@ -1,4 +1,4 @@
-/** What differs between the kinds of broker belongs behind the port, in src/brokers. This counts the lines that decide it elsewhere. */
+/** What differs between the kinds of broker belongs behind the port, in src/governance/brokers. This counts the lines that decide it elsewhere. */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import path from 'node:path';
@@ -22,8 +22,8 @@ const FILES_ABOUT_NO_TOPIC = [
   'src/console/parts/rocketmq-consumers.tsx',
   'src/http/endpoints/groups.ts',
   'src/reports/content.ts',
-  'src/worker/inspection/inspection.ts',
-  'src/worker/jobs.ts',
+  'src/governance/worker/inspection/inspection.ts',
+  'src/governance/worker/jobs.ts',
 ];
 
 function asksKind(file: string, line: string): boolean {

@@ -1,7 +1,7 @@
 /** A governance worker that has sampled nothing, and whose masters take every change. */
 
 import { accepted, refused } from '../../src/core/primitives/refusal.ts';
-import type { GovernancePort } from '../../src/worker/governance-port.ts';
+import type { GovernancePort } from '../../src/governance/worker/governance-port.ts';
 
 export const IDLE_GOVERNANCE: GovernancePort = {
   view: async () => refused('overloaded', 'This worker has no views.'),

@@ -15,11 +15,11 @@ import { LIMITS } from '../../src/core/primitives/limits.ts';
 import { accepted } from '../../src/core/primitives/refusal.ts';
 import { finish } from '../../src/core/primitives/steps.ts';
 import type { HistoryRecord } from '../../src/core/state/state.ts';
+import type { GovernancePort } from '../../src/governance/worker/governance-port.ts';
 import { readConfiguration } from '../../src/main/config.ts';
 import { ListenerGuards } from '../../src/main/guards.ts';
 import { brokerSetMeasures, nodeMetrics, setBrokerSets } from '../../src/main/metrics.ts';
 import { createMetrics, METRICS } from '../../src/platform/metrics.ts';
-import type { GovernancePort } from '../../src/worker/governance-port.ts';
 import { World } from '../core/sessions/fixture.ts';
 import { applicationOf } from '../core/state/applications/application-fixture.ts';
 import {

@@ -4,7 +4,7 @@ import { connect, createServer } from 'node:net';
 import { pipeline } from 'node:stream';
 import { REQUEST } from '../../src/rocketmq/wire/codes.ts';
 import { bodyChecksum } from '../../src/rocketmq/wire/messages/registration.ts';
-import { AdminBroker } from '../brokers/rocketmq/admin-broker.ts';
+import { AdminBroker } from '../governance/brokers/rocketmq/admin-broker.ts';
 import { haAddressOf, registrationBody } from '../support/broker-caller.ts';
 import { remotingClient } from '../support/remoting-client.ts';
 import type { OneNode } from './one-node.ts';

@@ -6,7 +6,7 @@ import { createServer as createTlsServer, type ServerOptions } from 'node:https'
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { z } from 'zod';
-import type { WebhookSettings } from '../../src/worker/notifications/settings.ts';
+import type { WebhookSettings } from '../../src/governance/worker/notifications/settings.ts';
 
 const payloadSchema = z.object({
   type: z.string(),

@@ -1,7 +1,7 @@
 /** Keeps what a message's key, properties and body cannot express of a Kafka record, such as a binary key or a tombstone. */
 import { isUtf8 } from 'node:buffer';
 import { z } from 'zod';
-import { ID_HEADER, type KafkaRecord } from '../../brokers/kafka/client/records.ts';
+import { ID_HEADER, type KafkaRecord } from '../../governance/brokers/kafka/client/records.ts';
 import type { ReceivedMessage } from '../../sdk/stream-message.ts';
 
 const bytesSchema = z.base64().nullable();

@@ -1,6 +1,6 @@
 /** The columns of an archived message: as a line of a segment, as a row of a Parquet file, and as a query returns them. */
 import { z } from 'zod';
-import { KEYS_PROPERTY } from '../../brokers/rocketmq/own-property.ts';
+import { KEYS_PROPERTY } from '../../governance/brokers/rocketmq/own-property.ts';
 import type { Delivery } from '../../sdk/consuming/delivery.ts';
 import { decodeProperties } from '../../sdk/stream-message.ts';
 import { encodeRecord } from './kafka-record.ts';

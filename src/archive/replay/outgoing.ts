@@ -1,9 +1,10 @@
 /** Turns an archived message into one for the producer or for a node, and counts what a replay would send. */
-import { textHeaders } from '../../brokers/kafka/client/records.ts';
+
 import type { BodyInputOf } from '../../contract/endpoints.ts';
 import type { RouteAnswer } from '../../contract/routes.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
+import { textHeaders } from '../../governance/brokers/kafka/client/records.ts';
 import { KAFKA_RECORD } from '../../sdk/producer-input.ts';
 import { encodeMessage, type OutgoingMessage, REPLAYED_PROPERTY } from '../../sdk/stream-message.ts';
 import { decodeRecord } from '../format/kafka-record.ts';

@@ -11,7 +11,7 @@ import { NAMING } from '../../core/state/broker-names/occupants.ts';
 import type { Command } from '../../core/state/command.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import type { TopicPlace } from '../../core/state/topic-view.ts';
-import type { Inventory } from '../../core/topics/inventory.ts';
+import type { Inventory } from '../../governance/topics/inventory.ts';
 import type { HttpListenerPorts } from '../endpoint.ts';
 import { hasReadAt } from './former-places.ts';
 

@@ -5,7 +5,7 @@
 import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import type { Namespace } from '../../core/state/broker-names/declarations.ts';
 import type { MetadataState, Topic } from '../../core/state/state.ts';
-import { isDeclaredAgain } from '../../core/topics/closings.ts';
+import { isDeclaredAgain } from '../../governance/topics/closings.ts';
 
 /** The leader drops this record once the old topic is deleted there, or another declaration has taken it. */
 const leftRecordOf = (state: MetadataState, topic: Topic, key: GroupKey) =>

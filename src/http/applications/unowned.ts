@@ -9,7 +9,7 @@ import { ownershipOf } from '../../core/state/applications/ownership.ts';
 import { isSystemTopic } from '../../core/state/rocketmq/topic-queries.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import { type TopicView, viewOfRocketmqTopic, viewOfTopic } from '../../core/state/topic-view.ts';
-import type { Inventory } from '../../core/topics/inventory.ts';
+import type { Inventory } from '../../governance/topics/inventory.ts';
 import { consumerGroupDeclaration, topicDeclaration } from './declarations.ts';
 
 type Unowned = Omit<AnswerOf<'unownedList'>, 'problems'>;

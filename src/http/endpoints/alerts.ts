@@ -5,11 +5,11 @@ import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { type Alert, mostSevere } from '../../core/alerts/board.ts';
 import { releasedGroup, releasedName } from '../../core/alerts/released.ts';
 import type { AlertSubject } from '../../core/alerts/subject.ts';
-import { ownerOfAlerts } from '../../core/applications/alert-owners.ts';
 import { keyParts, parseGroupKey } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
 import type { Steps } from '../../core/primitives/steps.ts';
+import { ownerOfAlerts } from '../../governance/paging/alert-owners.ts';
 import { inSlices, mapInSteps } from '../../platform/turns.ts';
 import { type HttpListenerPorts, serve } from '../endpoint.ts';
 

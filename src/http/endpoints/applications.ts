@@ -14,7 +14,7 @@ import { requireApplication } from '../../core/state/applications/commands.ts';
 import type { Owned } from '../../core/state/applications/ownership.ts';
 import { accessOfName } from '../../core/state/applications/topic-access.ts';
 import { findConsumerGroup } from '../../core/state/queries.ts';
-import type { Inventory } from '../../core/topics/inventory.ts';
+import type { Inventory } from '../../governance/topics/inventory.ts';
 import { inSlices } from '../../platform/turns.ts';
 import { appliedOutcome, commitSteps, confirmSteps } from '../applications/apply.ts';
 import { type CheckedPlan, checkedPlan } from '../applications/checked-plan.ts';

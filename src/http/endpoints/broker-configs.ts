@@ -8,7 +8,7 @@ import { masterBrokerOf } from '../../core/state/rocketmq/broker-set-queries.ts'
 import type { Broker, BrokerSet } from '../../core/state/rocketmq/broker-set-state.ts';
 import { setUpOf } from '../../core/state/rocketmq/set-up.ts';
 import type { MetadataState } from '../../core/state/state.ts';
-import type { SetToRead } from '../../core/topics/details.ts';
+import type { SetToRead } from '../../governance/topics/details.ts';
 import { inSlices, mapInSteps } from '../../platform/turns.ts';
 import type { Caller, HttpListenerPorts } from '../endpoint.ts';
 import type { SetMove } from './plan-warnings.ts';

@@ -9,7 +9,7 @@ import { findTopic, topicKey } from '../../core/state/queries.ts';
 import type { Topic } from '../../core/state/state.ts';
 import { isRecount } from '../../core/state/tier/topic-changes.ts';
 import { kindOfGroup } from '../../core/state/topic-view.ts';
-import type { ClosingPurpose } from '../../core/topics/sides.ts';
+import type { ClosingPurpose } from '../../governance/topics/sides.ts';
 import type { HttpListenerPorts } from '../endpoint.ts';
 
 /**

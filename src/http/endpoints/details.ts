@@ -12,7 +12,7 @@ import { accepted, type Result, refused } from '../../core/primitives/refusal.ts
 import { seesContents } from '../../core/state/applications/grants.ts';
 import { resolveTopic, type TopicAccess } from '../../core/state/applications/topic-access.ts';
 import { refuseUnknownTopic } from '../../core/state/topic-view.ts';
-import { type MemberDetails, withoutFilters, withoutProducers } from '../../core/topics/details.ts';
+import { type MemberDetails, withoutFilters, withoutProducers } from '../../governance/topics/details.ts';
 import { type Caller, type HttpListenerPorts, serve } from '../endpoint.ts';
 import { askBrokers, askForMessages } from './messages.ts';
 import { listClients } from './sessions.ts';

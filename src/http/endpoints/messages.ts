@@ -5,9 +5,9 @@ import { principalOf } from '../../core/access/roles.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { PermittedTopic } from '../../core/state/applications/grants.ts';
 import { rateLimitsOf } from '../../core/state/applications/ownership.ts';
-import type { DetailViews } from '../../core/topics/details.ts';
-import type { MessageViews } from '../../core/topics/messages/views.ts';
-import type { ViewQuery } from '../../worker/governance-port.ts';
+import type { DetailViews } from '../../governance/topics/details.ts';
+import type { MessageViews } from '../../governance/topics/messages/views.ts';
+import type { ViewQuery } from '../../governance/worker/governance-port.ts';
 import { contentsShown } from '../audit.ts';
 import { type HttpListenerPorts, serveBody } from '../endpoint.ts';
 

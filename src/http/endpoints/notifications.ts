@@ -3,11 +3,11 @@ import { randomUUID } from 'node:crypto';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { SilenceAnswer } from '../../contract/notifications.ts';
 import { ALERTS } from '../../core/alerts/catalogue.ts';
-import { isForOwners, ownerOfAlerts } from '../../core/applications/alert-owners.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { Application } from '../../core/state/applications/application.ts';
 import type { Silence } from '../../core/state/applications/notifications.ts';
 import type { MetadataState } from '../../core/state/state.ts';
+import { isForOwners, ownerOfAlerts } from '../../governance/paging/alert-owners.ts';
 import { type HttpListenerPorts, propose, readBarrier, serve, serveBody } from '../endpoint.ts';
 import { applicationParts } from './alerts.ts';
 

@@ -5,7 +5,7 @@ import { boundsOf } from '../../core/state/applications/bounds.ts';
 import { ownerOfGroup } from '../../core/state/applications/topic-access.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import { requireConsumerGroup } from '../../core/state/tier/consumer-groups.ts';
-import { isDenied } from '../../core/topics/flows/lost-grants.ts';
+import { isDenied } from '../../governance/topics/flows/lost-grants.ts';
 import { serve } from '../endpoint.ts';
 import { listClients } from './sessions.ts';
 

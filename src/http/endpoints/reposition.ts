@@ -16,7 +16,7 @@ import { RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import { GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
 import { refuseUnknownTopic } from '../../core/state/topic-view.ts';
-import type { Reposition, Repositioned } from '../../core/topics/reposition.ts';
+import type { Reposition, Repositioned } from '../../governance/topics/reposition.ts';
 import { type Caller, type HttpListenerPorts, propose, readBarrier, serveBody } from '../endpoint.ts';
 import { askBrokers } from './messages.ts';
 

@@ -3,13 +3,13 @@
 import { randomUUID } from 'node:crypto';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { RotationPlanAnswer } from '../../contract/rotations.ts';
-import { interruptedTopics } from '../../core/failover/redis/site-moves/set-redirects.ts';
 import type { ReplyValue } from '../../core/leader/requests.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
 import { keyParts } from '../../core/primitives/identifiers.ts';
 import { firstNames } from '../../core/primitives/lists.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { stalledWaitCount } from '../../core/promotion/draining.ts';
+import { interruptedTopics } from '../../core/site-moves/set-redirects.ts';
 import { checkLevel } from '../../core/state/command.ts';
 import {
   type Prediction,

@@ -10,10 +10,6 @@ import type {
   returnRuleRemovalSchema,
 } from '../../contract/drills.ts';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
-import {
-  type InterruptedTopics,
-  interruptedTopics,
-} from '../../core/failover/redis/site-moves/set-redirects.ts';
 import type { ClientRequest, ReplyValue } from '../../core/leader/requests.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
@@ -21,6 +17,7 @@ import { type GroupKey, keyParts, parseGroupKey, siteName } from '../../core/pri
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
 import { PROGRAM_STEPS, programErrorsIn } from '../../core/promotion/programs.ts';
+import { type InterruptedTopics, interruptedTopics } from '../../core/site-moves/set-redirects.ts';
 import { displacedFrom } from '../../core/state/site-moves/displaced.ts';
 import {
   type Drill,

@@ -6,9 +6,9 @@ import { lacksGrant, type PermittedTopic } from '../../core/state/applications/g
 import { setsToSample } from '../../core/state/rocketmq/kind-queries.ts';
 import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
 import { checkOperation, requireTopicView } from '../../core/state/topic-view.ts';
-import { groupsWithUndeclaredStreams } from '../../core/topics/backlogs.ts';
-import type { SettleAction } from '../../core/topics/messages/dead-letters.ts';
-import type { PermittedSubscription, SubscriptionNames } from '../../core/topics/messages/views.ts';
+import { groupsWithUndeclaredStreams } from '../../governance/topics/backlogs.ts';
+import type { SettleAction } from '../../governance/topics/messages/dead-letters.ts';
+import type { PermittedSubscription, SubscriptionNames } from '../../governance/topics/messages/views.ts';
 import { type HttpListenerPorts, propose, readBarrier, serve, serveBody } from '../endpoint.ts';
 import { askBrokers, askForMessages } from './messages.ts';
 import { listClients } from './sessions.ts';

@@ -3,10 +3,10 @@
  * alerts do not affect the health that the console shows in its headline and in a group's row.
  */
 import { type Alert, isNamed } from '../../core/alerts/board.ts';
-import { isOnlyForTeam } from '../../core/applications/operator-pages.ts';
 import { keyParts } from '../../core/primitives/identifiers.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
 import type { MetadataState } from '../../core/state/state.ts';
+import { isOnlyForTeam } from '../../governance/paging/operator-pages.ts';
 
 /**
  * If the alert is caused by a consumer group's own program, returns that group's `cluster/name`, and

@@ -1,7 +1,7 @@
 /** The section `governance.probes` of the configuration file. */
 import { z } from 'zod';
-import { INSPECTION_LIMITS } from '../../core/topics/inspection/limits.ts';
-import type { ProbeMessageSettings } from '../../worker/inspection/settings.ts';
+import { INSPECTION_LIMITS } from '../../governance/topics/inspection/limits.ts';
+import type { ProbeMessageSettings } from '../../governance/worker/inspection/settings.ts';
 
 export const probesSection = z
   .strictObject({

@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import { z } from 'zod';
 import { WEEK_MS } from '../../core/primitives/finding-kinds.ts';
-import type { ReportSettings } from '../../worker/report/settings.ts';
+import type { ReportSettings } from '../../governance/worker/report/settings.ts';
 
 const VERSION_FORM = 'has to be a version with three numbers, such as 4.9.0';
 const version = z

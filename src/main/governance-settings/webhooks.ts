@@ -1,5 +1,5 @@
 import { z } from 'zod';
-import { parseAllowedHost } from '../../worker/notifications/webhook-call.ts';
+import { parseAllowedHost } from '../../governance/worker/notifications/webhook-call.ts';
 import { secret } from '../config-values.ts';
 
 const allowedHost = z.string().refine((text) => parseAllowedHost(text) !== null, {

@@ -4,7 +4,6 @@
  * the simulator can run it.
  */
 
-import { heartbeatGroupRefusal, isHeartbeatGroup } from '../../brokers/streams/client/heartbeat-groups.ts';
 import type { RouteAnswer, RouteGroup } from '../../contract/routes.ts';
 import { pauseMs } from '../../core/primitives/instant.ts';
 import { allowsReads } from '../../core/primitives/permissions.ts';
@@ -19,6 +18,10 @@ import {
   type SessionAssignment,
   setsOf,
 } from '../../core/streams/session-messages.ts';
+import {
+  heartbeatGroupRefusal,
+  isHeartbeatGroup,
+} from '../../governance/brokers/streams/client/heartbeat-groups.ts';
 import { isOpenFor, type OpenSource } from '../external/port.ts';
 import type { LeaseStandby, OpenBrokerLink, TierPort, TimePort } from '../ports.ts';
 import { Session } from '../session.ts';

@@ -1,6 +1,7 @@
 /** Tells which kinds of external cluster this process has no client for. */
-import { IS_KAFKA_BUILT_IN } from '../../brokers/kafka/client/library-source.ts';
+
 import { CLIENT_PACKAGES, EXTERNAL_KINDS, type ExternalKind } from '../../core/primitives/broker-kinds.ts';
+import { IS_KAFKA_BUILT_IN } from '../../governance/brokers/kafka/client/library-source.ts';
 import { isInstalled } from '../optional-packages.ts';
 
 const IS_BUILT_IN: Readonly<Record<ExternalKind, boolean>> = { kafka: IS_KAFKA_BUILT_IN, rocketmq: false };

@@ -1,6 +1,6 @@
 /** Tries a login at an external cluster, and does nothing else there. */
-import { KafkaClient } from '../../brokers/kafka/client/kafka-client.ts';
-import { isLoginRefusal, loadKafka } from '../../brokers/kafka/client/library.ts';
+import { KafkaClient } from '../../governance/brokers/kafka/client/kafka-client.ts';
+import { isLoginRefusal, loadKafka } from '../../governance/brokers/kafka/client/library.ts';
 import { settingsOf } from './kafka/settings.ts';
 import type { ExternalOptions, ExternalTopicPlace, LoginOutcome, RouteCluster } from './port.ts';
 import { clientOptionsOf, loadRocketmq, startClient } from './rocketmq-client.ts';

@@ -1,6 +1,9 @@
 /** Loads RocketMQ's client for its gRPC proxy, which is an optional peer, starts and stops it, and converts messages. */
 import { createHash } from 'node:crypto';
 import type { MessageOptions, MessageView, Producer, SimpleConsumer } from 'rocketmq-client-nodejs';
+import { CLIENT_PACKAGES } from '../../core/primitives/broker-kinds.ts';
+import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import { TAG_PROPERTY } from '../../core/primitives/tags.ts';
 import {
   isPlainName,
   KEYS_PROPERTY,
@@ -8,10 +11,7 @@ import {
   ownFieldsOf,
   RESENT_PROPERTY,
   rocketmqPartsOf,
-} from '../../brokers/rocketmq/own-property.ts';
-import { CLIENT_PACKAGES } from '../../core/primitives/broker-kinds.ts';
-import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
-import { TAG_PROPERTY } from '../../core/primitives/tags.ts';
+} from '../../governance/brokers/rocketmq/own-property.ts';
 import { pause } from '../limits.ts';
 import { requirePackage } from '../optional-packages.ts';
 import { describeError } from '../sdk-event.ts';

@@ -1,10 +1,10 @@
 /** The alert `undeclaredStreams` when its topic is declared before the worker has learnt of that. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { placeholderTopic } from '../../../src/brokers/streams/undeclared.ts';
 import type { StreamAlert } from '../../../src/core/leader/session-requests.ts';
 import { clusterName, topicName } from '../../../src/core/primitives/identifiers.ts';
 import type { Command } from '../../../src/core/state/command.ts';
+import { placeholderTopic } from '../../../src/governance/brokers/streams/undeclared.ts';
 import { adoptedGroup, type GroupTier, KEY } from '../failover/redis/adopted-group.ts';
 
 const REFUNDS = topicName('refunds');

@@ -5,7 +5,7 @@ import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { refused } from '../../../src/core/primitives/refusal.ts';
 import { finish } from '../../../src/core/primitives/steps.ts';
 import { GRANTS_LEVEL } from '../../../src/core/state/state-parts.ts';
-import { setTaskOf } from '../../../src/core/topics/tasks.ts';
+import { setTaskOf } from '../../../src/governance/topics/tasks.ts';
 import { must } from '../fake-node.ts';
 import { closeListeners, openListener } from '../listener-fixture.ts';
 import { beforeNextCommit, openTier, PAY, QUEUES, refusalOf, succeeded } from './tier-fixture.ts';

@@ -7,7 +7,7 @@ import { finish } from '../../../src/core/primitives/steps.ts';
 import { BROKER_NAMES_LEVEL } from '../../../src/core/state/applications/transaction.ts';
 import { commandSchema } from '../../../src/core/state/command.ts';
 import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
-import { collisionAlerts } from '../../../src/core/topics/collision-alerts.ts';
+import { collisionAlerts } from '../../../src/governance/topics/collision-alerts.ts';
 import { alike, registration } from '../../core/state/broker-set-fixture.ts';
 import { must, TOKEN } from '../fake-node.ts';
 import { closeListeners } from '../listener-fixture.ts';

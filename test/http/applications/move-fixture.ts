@@ -1,7 +1,7 @@
 /** A team that moves its topic, by a command and by its file, on a tier in this process. */
 import { accepted } from '../../../src/core/primitives/refusal.ts';
 import { commandSchema } from '../../../src/core/state/command.ts';
-import type { InventoryViews } from '../../../src/core/topics/inventory.ts';
+import type { InventoryViews } from '../../../src/governance/topics/inventory.ts';
 import { must } from '../fake-node.ts';
 import { openTier, succeeded } from './tier-fixture.ts';
 

@@ -15,8 +15,8 @@ import { clusterName, groupName } from '../../../src/core/primitives/identifiers
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
 import { checkGrant } from '../../../src/core/state/applications/grants.ts';
 import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
-import type { Backlog } from '../../../src/core/topics/backlogs.ts';
-import type { GovernancePort } from '../../../src/worker/governance-port.ts';
+import type { Backlog } from '../../../src/governance/topics/backlogs.ts';
+import type { GovernancePort } from '../../../src/governance/worker/governance-port.ts';
 import { runLine, type Said } from '../../cli/run-against.ts';
 import { alike, registration } from '../../core/state/broker-set-fixture.ts';
 import { IDLE_GOVERNANCE } from '../fake-governance.ts';

@@ -7,8 +7,8 @@ import { groupKey, nodeName } from '../../../src/core/primitives/identifiers.ts'
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
 import { PLUG_IN_LEVEL } from '../../../src/core/state/rocketmq/broker-set-state.ts';
 import { grantSchema } from '../../../src/core/state/state.ts';
+import type { GovernancePort } from '../../../src/governance/worker/governance-port.ts';
 import { brokerFactText } from '../../../src/reports/details.ts';
-import type { GovernancePort } from '../../../src/worker/governance-port.ts';
 import {
   addressOf,
   alterSyncStateSet,

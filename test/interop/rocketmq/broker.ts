@@ -2,9 +2,9 @@
 
 import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { connectorOf } from '../../../src/brokers/rocketmq/requests.ts';
 import { advisedLines, PERIODS } from '../../../src/core/broker-config/advised.ts';
 import { parseRelease, RECOMMENDED_RELEASE } from '../../../src/core/broker-config/releases.ts';
+import { connectorOf } from '../../../src/governance/brokers/rocketmq/requests.ts';
 import type { Host } from '../../support/sites.ts';
 import { type BrokerExtras, CLUSTER, type Idc, type Settings } from './ground.ts';
 import { BROKER_HOOK, brokerClassPathOf, type Jars, RELEASE_ON_TRIAL, VERSIONS } from './jars.ts';

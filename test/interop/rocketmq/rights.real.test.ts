@@ -5,9 +5,9 @@
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { stringify } from 'yaml';
-import { connectorOf } from '../../../src/brokers/rocketmq/requests.ts';
 import { must } from '../../../src/core/primitives/assert.ts';
 import { accepted } from '../../../src/core/primitives/refusal.ts';
+import { connectorOf } from '../../../src/governance/brokers/rocketmq/requests.ts';
 import { ADMIN_REQUEST } from '../../../src/rocketmq/wire/codes.ts';
 import { codeBlocksOf, readText } from '../../manual/markdown.ts';
 import { eventually } from '../../support/eventually.ts';
@@ -52,7 +52,7 @@ const FIELDS = {
   maxNum: 1,
   beginTimestamp: 0,
   endTimestamp: 1,
-  // The short names of a send, which `src/brokers/rocketmq/send-request.ts` explains.
+  // The short names of a send, which `src/governance/brokers/rocketmq/send-request.ts` explains.
   a: 'swept',
   b: 'swept',
   c: 'TBW102',

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { askEach, updateTopic } from '../../../src/brokers/rocketmq/requests.ts';
+import { askEach, updateTopic } from '../../../src/governance/brokers/rocketmq/requests.ts';
 import { eventually } from '../../support/eventually.ts';
 import { taken } from '../../support/ground.ts';
 import { repeatOn } from '../../support/repeat-on.ts';

@@ -1,8 +1,5 @@
 /** Carries out a plan with consumers: members of the SDK, the sessions of the tier, and the maintenance of Streams, as they ship. */
 
-import { StreamsProcedure } from '../../../src/brokers/streams/changes/procedure.ts';
-import { MAINTENANCE_TIMING } from '../../../src/brokers/streams/limits.ts';
-import { streamMaintenance } from '../../../src/brokers/streams/maintenance.ts';
 import { must, unreachable } from '../../../src/core/primitives/assert.ts';
 import { consumerGroupName, siteName, topicName } from '../../../src/core/primitives/identifiers.ts';
 import type { Result } from '../../../src/core/primitives/refusal.ts';
@@ -14,12 +11,15 @@ import type { NextTopicChangePhase } from '../../../src/core/state/tier/topic-ch
 import { delayedKey, SCHEDULE_SCRIPT } from '../../../src/core/streams/delayed.ts';
 import { streamKey } from '../../../src/core/streams/keys.ts';
 import { STALE_GENERATION } from '../../../src/core/streams/ownership-scripts.ts';
+import { StreamsProcedure } from '../../../src/governance/brokers/streams/changes/procedure.ts';
+import { MAINTENANCE_TIMING } from '../../../src/governance/brokers/streams/limits.ts';
+import { streamMaintenance } from '../../../src/governance/brokers/streams/maintenance.ts';
+import { QueueChangeDriver } from '../../../src/governance/worker/changes/driver.ts';
+import { StateMirror } from '../../../src/governance/worker/mirror.ts';
+import type { MirrorUpdate } from '../../../src/governance/worker/node-side/mirror-source.ts';
+import { MirrorSource } from '../../../src/governance/worker/node-side/mirror-source.ts';
 import { GroupMember } from '../../../src/sdk/consuming/group-member.ts';
 import { CONSUMER_TIMES } from '../../../src/sdk/consuming/limits.ts';
-import { QueueChangeDriver } from '../../../src/worker/changes/driver.ts';
-import { StateMirror } from '../../../src/worker/mirror.ts';
-import type { MirrorUpdate } from '../../../src/worker/node-side/mirror-source.ts';
-import { MirrorSource } from '../../../src/worker/node-side/mirror-source.ts';
 import { STEERING_SECRET } from '../brokers/broker-tier.ts';
 import type { BrokerOracle } from '../oracles/brokers/broker-oracle.ts';
 import { type ConsumerOracle, type HandlerCall, isQueueKey } from '../oracles/consumers/consumer-oracle.ts';

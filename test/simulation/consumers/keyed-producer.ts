@@ -1,9 +1,9 @@
 /** A producer that keeps its route, and awaits each send. It chooses the queue and makes the command as the SDK does. */
 
-import { chooseQueue } from '../../../src/brokers/streams/client/queue-choice.ts';
-import { needsFence, writeCommand } from '../../../src/brokers/streams/client/write-command.ts';
 import type { RouteAnswer } from '../../../src/contract/routes.ts';
 import { OUTDATED_ROUTE } from '../../../src/core/streams/queue-changes.ts';
+import { chooseQueue } from '../../../src/governance/brokers/streams/client/queue-choice.ts';
+import { needsFence, writeCommand } from '../../../src/governance/brokers/streams/client/write-command.ts';
 import type { ClientMachine } from './client-machine.ts';
 
 const POLL_MS = 2_000;

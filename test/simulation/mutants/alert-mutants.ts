@@ -12,7 +12,7 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
   {
     name: 'leave-every-page-to-the-leader',
     profile: 'outages',
-    file: 'src/core/applications/standby-pager.ts',
+    file: 'src/governance/paging/standby-pager.ts',
     find: 'this.#overdueCalls(view, now)',
     replace: '[]',
   },
@@ -33,7 +33,7 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
   {
     name: 'let-a-return-wait-without-an-alert',
     profile: 'outages',
-    file: 'src/core/failover/redis/site-moves/stalled-rows.ts',
+    file: 'src/core/site-moves/stalled-rows.ts',
     find: '.slice(0, 1)',
     replace: '.slice(0, 0)',
   },
@@ -54,7 +54,7 @@ export const ALERT_MUTANTS: readonly Mutant[] = [
   {
     name: 'forget-a-page-in-a-restart',
     profile: 'outages',
-    file: 'src/core/applications/own-pages.ts',
+    file: 'src/governance/paging/own-pages.ts',
     find: 'saved?.pages ?? []',
     replace: '[]',
   },

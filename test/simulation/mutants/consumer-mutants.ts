@@ -138,8 +138,8 @@ const OF_BATCHES: readonly Mutant[] = [
   },
 ].map((mutant) => ({ ...mutant, profile: 'batches' }));
 
-const PHASES = 'src/brokers/streams/changes/phases.ts';
-const WRITE_COMMAND = 'src/brokers/streams/client/write-command.ts';
+const PHASES = 'src/governance/brokers/streams/changes/phases.ts';
+const WRITE_COMMAND = 'src/governance/brokers/streams/client/write-command.ts';
 
 const OF_QUEUE_CHANGES: readonly Mutant[] = [
   {
@@ -150,7 +150,7 @@ const OF_QUEUE_CHANGES: readonly Mutant[] = [
   },
   {
     name: 'pass-a-cut-before-the-old-queue-is-finished',
-    file: 'src/brokers/streams/changes/cuts.ts',
+    file: 'src/governance/brokers/streams/changes/cuts.ts',
     find: "!held.has(classOf('to', queue))",
     replace: 'true',
   },
@@ -168,7 +168,7 @@ const OF_QUEUE_CHANGES: readonly Mutant[] = [
   },
   {
     name: 'drop-the-delayed-messages-of-a-retiring-queue',
-    file: 'src/brokers/streams/changes/delayed-transfer.ts',
+    file: 'src/governance/brokers/streams/changes/delayed-transfer.ts',
     find: 'allOf(found.map(copy))',
     replace: 'allOf([])',
   },

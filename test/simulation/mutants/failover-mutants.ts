@@ -318,7 +318,7 @@ const DRILLS: readonly Omit<Mutant, 'profile'>[] = [
   },
   {
     name: 'begin-more-groups-than-asked-for',
-    file: 'src/core/failover/redis/site-moves/site-moves.ts',
+    file: 'src/core/site-moves/site-moves.ts',
     find: 'let room = drill.parallel - drill.counts.moving - pending.size;',
     replace: 'let room = moves === null ? 0 : 99;',
     also: [
@@ -336,7 +336,7 @@ const DRILLS: readonly Omit<Mutant, 'profile'>[] = [
     replace: "    if (move.state === 'failed')\n",
     also: [
       {
-        file: 'src/core/failover/redis/site-moves/site-moves.ts',
+        file: 'src/core/site-moves/site-moves.ts',
         find: 'drill.abort !== null || syncing',
         replace: 'syncing',
       },

@@ -1,7 +1,7 @@
 /** Mistakes in rotations, their guards and their schedules. */
 import type { Mutant } from './mutant.ts';
 
-const DRIVER = 'src/core/failover/redis/rotations/rotation-driver.ts';
+const DRIVER = 'src/core/rotations/rotation-driver.ts';
 const REPORTS = 'src/core/state/rotations/reports.ts';
 
 const ROTATIONS: readonly Omit<Mutant, 'profile'>[] = [
@@ -42,7 +42,7 @@ const ROTATIONS: readonly Omit<Mutant, 'profile'>[] = [
   },
   {
     name: 'take-a-dead-slave-for-well',
-    file: 'src/core/failover/redis/rotations/guards.ts',
+    file: 'src/core/rotations/guards.ts',
     find: 'if (!isMember || !isLinked) {',
     replace: 'if (!isMember && isLinked) {',
     scenario: 'rotation-beside-a-dead-slave',

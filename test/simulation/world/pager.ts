@@ -5,18 +5,18 @@
 
 import { type Alert, AlertBoard } from '../../../src/core/alerts/board.ts';
 import { causeOf, lostIdcsIn } from '../../../src/core/alerts/consequences.ts';
+import { nodeFindings } from '../../../src/core/node/node-health.ts';
+import type { NodeLoop } from '../../../src/core/node/node-loop.ts';
+import type { Notice } from '../../../src/core/state/applications/notifications.ts';
+import type { Command } from '../../../src/core/state/command.ts';
 import {
   NoticeWatch,
   nextCalls,
   OPERATORS,
   type WebhookCall,
-} from '../../../src/core/applications/notices.ts';
-import type { PageRecord } from '../../../src/core/applications/own-pages.ts';
-import { StandbyPager } from '../../../src/core/applications/standby-pager.ts';
-import { nodeFindings } from '../../../src/core/node/node-health.ts';
-import type { NodeLoop } from '../../../src/core/node/node-loop.ts';
-import type { Notice } from '../../../src/core/state/applications/notifications.ts';
-import type { Command } from '../../../src/core/state/command.ts';
+} from '../../../src/governance/paging/notices.ts';
+import type { PageRecord } from '../../../src/governance/paging/own-pages.ts';
+import { StandbyPager } from '../../../src/governance/paging/standby-pager.ts';
 import type { SimulatedNode } from './simulated-node.ts';
 import type { World } from './world.ts';
 

@@ -2,11 +2,24 @@
  * Stores a dead letter on Kafka. This has to work for a message of any size, because the partition's committed offset
  * cannot advance until the letter is stored.
  */
-import { isKafkaError, type KafkaClient, orThrow } from '../../../brokers/kafka/client/kafka-client.ts';
-import { encodeLetter, type HandlerFailure, type Original } from '../../../brokers/kafka/client/letters.ts';
-import { produce } from '../../../brokers/kafka/client/partitions.ts';
-import { bytesOf, deadLetterTopic, type KafkaRecord } from '../../../brokers/kafka/client/records.ts';
+
 import { DECOMPRESSION_LIMITS } from '../../../core/primitives/decompression-limits.ts';
+import {
+  isKafkaError,
+  type KafkaClient,
+  orThrow,
+} from '../../../governance/brokers/kafka/client/kafka-client.ts';
+import {
+  encodeLetter,
+  type HandlerFailure,
+  type Original,
+} from '../../../governance/brokers/kafka/client/letters.ts';
+import { produce } from '../../../governance/brokers/kafka/client/partitions.ts';
+import {
+  bytesOf,
+  deadLetterTopic,
+  type KafkaRecord,
+} from '../../../governance/brokers/kafka/client/records.ts';
 import { KAFKA_LIMITS } from './settings.ts';
 
 type WriteSettings = Parameters<typeof produce>[2];

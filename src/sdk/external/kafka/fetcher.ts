@@ -4,19 +4,19 @@
  * an unacknowledged record.
  */
 
-import { BatchTooLargeError } from '../../../brokers/kafka/client/batches.ts';
-import type { Offsets } from '../../../brokers/kafka/client/coordinators.ts';
+import { counted } from '../../../core/primitives/figure-text.ts';
+import { pauseMs } from '../../../core/primitives/instant.ts';
+import { groupBy } from '../../../core/primitives/lists.ts';
+import { BatchTooLargeError } from '../../../governance/brokers/kafka/client/batches.ts';
+import type { Offsets } from '../../../governance/brokers/kafka/client/coordinators.ts';
 import {
   isKafkaError,
   type KafkaClient,
   orThrow,
   type Partition,
-} from '../../../brokers/kafka/client/kafka-client.ts';
-import { fetchRecords, listOffsets } from '../../../brokers/kafka/client/partitions.ts';
-import type { StoredRecord } from '../../../brokers/kafka/client/records.ts';
-import { counted } from '../../../core/primitives/figure-text.ts';
-import { pauseMs } from '../../../core/primitives/instant.ts';
-import { groupBy } from '../../../core/primitives/lists.ts';
+} from '../../../governance/brokers/kafka/client/kafka-client.ts';
+import { fetchRecords, listOffsets } from '../../../governance/brokers/kafka/client/partitions.ts';
+import type { StoredRecord } from '../../../governance/brokers/kafka/client/records.ts';
 import { KAFKA_LIMITS } from './settings.ts';
 
 type Cursor = {

@@ -4,11 +4,15 @@
  * deliver the uncommitted messages again.
  */
 
-import { BatchTooLargeError } from '../../../brokers/kafka/client/batches.ts';
-import { committedOf } from '../../../brokers/kafka/client/coordinators.ts';
-import { isKafkaError, type KafkaClient, orThrow } from '../../../brokers/kafka/client/kafka-client.ts';
-import { isLoginRefusal, type KafkaLibrary } from '../../../brokers/kafka/client/library.ts';
 import { pauseMs } from '../../../core/primitives/instant.ts';
+import { BatchTooLargeError } from '../../../governance/brokers/kafka/client/batches.ts';
+import { committedOf } from '../../../governance/brokers/kafka/client/coordinators.ts';
+import {
+  isKafkaError,
+  type KafkaClient,
+  orThrow,
+} from '../../../governance/brokers/kafka/client/kafka-client.ts';
+import { isLoginRefusal, type KafkaLibrary } from '../../../governance/brokers/kafka/client/library.ts';
 import { pause } from '../../limits.ts';
 import { EXTERNAL_LIMITS } from '../port.ts';
 import { Fetcher, type OnOffsetsPassed, type TakenRecord } from './fetcher.ts';

@@ -6,15 +6,19 @@ import {
   decodeSubscription,
   encodeAssignment,
   encodeSubscription,
-} from '../../../brokers/kafka/client/consumer-protocol.ts';
-import { commitOffsets, coordinatorOf, type Offsets } from '../../../brokers/kafka/client/coordinators.ts';
+} from '../../../governance/brokers/kafka/client/consumer-protocol.ts';
+import {
+  commitOffsets,
+  coordinatorOf,
+  type Offsets,
+} from '../../../governance/brokers/kafka/client/coordinators.ts';
 import {
   isKafkaError,
   type KafkaClient,
   KafkaError,
   orThrow,
   type RequestTarget,
-} from '../../../brokers/kafka/client/kafka-client.ts';
+} from '../../../governance/brokers/kafka/client/kafka-client.ts';
 import { KAFKA_LIMITS } from './settings.ts';
 
 const PROTOCOL_TYPE = 'consumer';

@@ -7,11 +7,12 @@
  * would arrive. It reports no failure, because the consumer works without it: a refused resend tells the operator what
  * is missing.
  */
-import { type KafkaClient, orThrow } from '../../../brokers/kafka/client/kafka-client.ts';
-import { decodeResent, type Original } from '../../../brokers/kafka/client/letters.ts';
-import { fetchRecords, listOffsets } from '../../../brokers/kafka/client/partitions.ts';
-import { resentGroup, resentTopic } from '../../../brokers/kafka/client/records.ts';
+
 import { pauseMs } from '../../../core/primitives/instant.ts';
+import { type KafkaClient, orThrow } from '../../../governance/brokers/kafka/client/kafka-client.ts';
+import { decodeResent, type Original } from '../../../governance/brokers/kafka/client/letters.ts';
+import { fetchRecords, listOffsets } from '../../../governance/brokers/kafka/client/partitions.ts';
+import { resentGroup, resentTopic } from '../../../governance/brokers/kafka/client/records.ts';
 import { pause } from '../../limits.ts';
 import type { SourcePlace } from '../port.ts';
 import type { TakenRecord } from './fetcher.ts';

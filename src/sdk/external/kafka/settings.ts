@@ -1,5 +1,5 @@
 /** The limits of the SDK on Kafka, and the settings of its clients. */
-import { SDK_CLIENT_ID } from '../../../brokers/kafka/client/records.ts';
+import { SDK_CLIENT_ID } from '../../../governance/brokers/kafka/client/records.ts';
 import { EXTERNAL_LIMITS, type ExternalOptions } from '../port.ts';
 
 export const KAFKA_LIMITS = {

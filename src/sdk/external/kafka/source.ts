@@ -1,11 +1,11 @@
 /** Gives a consumer the messages of one topic on Kafka, and those that were resent to its group. */
 
-import { BatchTooLargeError } from '../../../brokers/kafka/client/batches.ts';
-import { KafkaClient } from '../../../brokers/kafka/client/kafka-client.ts';
-import { type Original, originalOf } from '../../../brokers/kafka/client/letters.ts';
-import { causeOf, type KafkaLibrary, loadKafka } from '../../../brokers/kafka/client/library.ts';
-import { partsOf } from '../../../brokers/kafka/client/records.ts';
 import { accepted } from '../../../core/primitives/refusal.ts';
+import { BatchTooLargeError } from '../../../governance/brokers/kafka/client/batches.ts';
+import { KafkaClient } from '../../../governance/brokers/kafka/client/kafka-client.ts';
+import { type Original, originalOf } from '../../../governance/brokers/kafka/client/letters.ts';
+import { causeOf, type KafkaLibrary, loadKafka } from '../../../governance/brokers/kafka/client/library.ts';
+import { partsOf } from '../../../governance/brokers/kafka/client/records.ts';
 import { POSITION } from '../../consuming/positions.ts';
 import type { ExternalOptions, Fetched, OpenSource, Source, SourcePlace, SourceReader } from '../port.ts';
 import { storeDeadLetter } from './dead-letter.ts';

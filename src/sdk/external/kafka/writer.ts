@@ -2,12 +2,17 @@
  * Writes one topic to Kafka with `acks=all`. One request is in flight at each leader, and the sends that arrive
  * meanwhile are batched into the next request. A failing partition does not delay the partitions of other leaders.
  */
-import { isKafkaError, KafkaClient, type Partition } from '../../../brokers/kafka/client/kafka-client.ts';
-import { causeOf, loadKafka } from '../../../brokers/kafka/client/library.ts';
-import { hashOfKey, produce } from '../../../brokers/kafka/client/partitions.ts';
-import { type KafkaRecord, recordOf } from '../../../brokers/kafka/client/records.ts';
+
 import { cannotText } from '../../../core/primitives/broker-kinds.ts';
 import { groupBy } from '../../../core/primitives/lists.ts';
+import {
+  isKafkaError,
+  KafkaClient,
+  type Partition,
+} from '../../../governance/brokers/kafka/client/kafka-client.ts';
+import { causeOf, loadKafka } from '../../../governance/brokers/kafka/client/library.ts';
+import { hashOfKey, produce } from '../../../governance/brokers/kafka/client/partitions.ts';
+import { type KafkaRecord, recordOf } from '../../../governance/brokers/kafka/client/records.ts';
 import {
   type ExternalAttempt,
   type ExternalMessage,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { OperatorPages } from '../../../../src/core/applications/operator-pages.ts';
+import { OperatorPages } from '../../../../src/governance/paging/operator-pages.ts';
 import { drillBegin } from '../../state/ledger.ts';
 import { NAME } from './broker-signs.ts';
 import { BrokerTier, IDC_A, IDC_B } from './broker-tier.ts';

@@ -9,7 +9,7 @@ import { decodeCommand, encodeCommand } from '../../../../src/core/state/command
 import { restoreSnapshot } from '../../../../src/core/state/snapshot.ts';
 import type { MetadataState, MutableMetadata } from '../../../../src/core/state/state.ts';
 import { GOVERNANCE_LEVEL } from '../../../../src/core/state/state-parts.ts';
-import { silenceOf } from '../../applications/owner-fixture.ts';
+import { silenceOf } from '../../../governance/applications/owner-fixture.ts';
 import { applyCommand } from '../apply-command.ts';
 import { assertBudgetHolds } from '../budget-walk.ts';
 import { encodeSnapshot } from '../encoded-state.ts';

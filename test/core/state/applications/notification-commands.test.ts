@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { NOTIFICATION_LIMITS } from '../../../../src/core/state/applications/notifications.ts';
-import { ledgerWith, silenceOf } from '../../applications/owner-fixture.ts';
+import { ledgerWith, silenceOf } from '../../../governance/applications/owner-fixture.ts';
 
 const add = (changes: Parameters<typeof silenceOf>[0]) =>
   ({ type: 'silence.add', silence: silenceOf(changes) }) as const;

@@ -8,7 +8,7 @@ import { BROKER_NAMES_LEVEL } from '../../../../src/core/state/applications/tran
 import { commandSchema } from '../../../../src/core/state/command.ts';
 import type { MetadataState } from '../../../../src/core/state/state.ts';
 import { FEATURE_LEVEL } from '../../../../src/core/state/state-parts.ts';
-import { collisionAlerts } from '../../../../src/core/topics/collision-alerts.ts';
+import { collisionAlerts } from '../../../../src/governance/topics/collision-alerts.ts';
 import { fakeNode, must } from '../../../http/fake-node.ts';
 import { cases } from '../../../support/run-length.ts';
 import { alike, registration } from '../broker-set-fixture.ts';

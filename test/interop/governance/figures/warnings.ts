@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { GOVERNANCE_LIMITS } from '../../../../src/core/topics/limits.ts';
+import { GOVERNANCE_LIMITS } from '../../../../src/governance/topics/limits.ts';
 import { eventually } from '../../../support/eventually.ts';
 import { taken } from '../../../support/ground.ts';
 import { type Brokers, QUEUES } from '../brokers.ts';

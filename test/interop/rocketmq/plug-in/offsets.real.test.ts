@@ -1,7 +1,8 @@
 /** With the plug-in, a successor has the consumers' offsets without help from the nodes, even on RocketMQ 5.5.0, whose slaves copy none. */
-import { readOffsets } from '../../../../src/brokers/rocketmq/requests.ts';
+
 import { must } from '../../../../src/core/primitives/assert.ts';
 import { sum } from '../../../../src/core/primitives/lists.ts';
+import { readOffsets } from '../../../../src/governance/brokers/rocketmq/requests.ts';
 import { eventually } from '../../../support/eventually.ts';
 import { BROKER_PORT, type Broker, connectToBroker } from '../broker.ts';
 import { CLIENT_IDC, type GroundPlan, type RocketmqGround } from '../ground.ts';

@@ -1,7 +1,7 @@
 /** The plug-in on each release of RocketMQ, under every kind of message; and the brokers in which it refuses to run. */
 import { z } from 'zod';
-import { sendProbe } from '../../../../src/brokers/rocketmq/probe.ts';
 import { must } from '../../../../src/core/primitives/assert.ts';
+import { sendProbe } from '../../../../src/governance/brokers/rocketmq/probe.ts';
 import { eventually } from '../../../support/eventually.ts';
 import { long } from '../../../support/long.ts';
 import { type Broker, connectToBroker } from '../broker.ts';

@@ -5,10 +5,10 @@
 
 import { readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { sendRequest } from '../../../../src/brokers/rocketmq/send-request.ts';
 import { brokerSetHistoryAnswerSchema } from '../../../../src/contract/broker-set-history.ts';
 import { brokerSetDetailSchema } from '../../../../src/contract/broker-sets.ts';
 import { must } from '../../../../src/core/primitives/assert.ts';
+import { sendRequest } from '../../../../src/governance/brokers/rocketmq/send-request.ts';
 import { eventually } from '../../../support/eventually.ts';
 import { type Broker, connectToBroker } from '../broker.ts';
 import { CLIENT_IDC, type GroundPlan, type RocketmqGround } from '../ground.ts';

@@ -2,10 +2,10 @@
 import assert from 'node:assert/strict';
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { readOffsets } from '../../../../src/brokers/rocketmq/requests.ts';
 import { flowEndpoints } from '../../../../src/contract/flows.ts';
 import { must } from '../../../../src/core/primitives/assert.ts';
 import { sum } from '../../../../src/core/primitives/lists.ts';
+import { readOffsets } from '../../../../src/governance/brokers/rocketmq/requests.ts';
 import { eventually } from '../../../support/eventually.ts';
 import { runPollux } from '../../../support/pollux-process.ts';
 import { type Broker, connectToBroker } from '../broker.ts';

@@ -1,8 +1,8 @@
 /** Real brokers in a rotation: what producers felt beside what was predicted, and every SEND_OK read back. */
 import assert from 'node:assert/strict';
-import { runMoveStep } from '../../../../src/brokers/rocketmq/move-steps.ts';
 import { drillReportSchema } from '../../../../src/contract/drill-reports.ts';
 import { rotationEndpoints } from '../../../../src/contract/rotations.ts';
+import { runMoveStep } from '../../../../src/governance/brokers/rocketmq/move-steps.ts';
 import { eventually, WAIT_LIMIT_MS } from '../../../support/eventually.ts';
 import { type Condition, ELECTION, repeatOn } from '../../../support/repeat-on.ts';
 import { connectToBroker } from '../broker.ts';

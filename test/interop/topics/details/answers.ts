@@ -1,7 +1,7 @@
 /** What the HTTP interface and the command line say of stock clients, and of what the brokers' own tools have changed. */
 import assert from 'node:assert/strict';
 import { must } from '../../../../src/core/primitives/assert.ts';
-import { WITHHELD } from '../../../../src/core/topics/details.ts';
+import { WITHHELD } from '../../../../src/governance/topics/details.ts';
 import { Consumer } from '../../../../src/sdk/index.ts';
 import { eventually } from '../../../support/eventually.ts';
 import { taken } from '../../../support/ground.ts';

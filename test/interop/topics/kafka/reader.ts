@@ -3,7 +3,7 @@
  * topic.
  */
 import assert from 'node:assert/strict';
-import { resentGroup } from '../../../../src/brokers/kafka/client/records.ts';
+import { resentGroup } from '../../../../src/governance/brokers/kafka/client/records.ts';
 import { Consumer, type Delivery } from '../../../../src/sdk/index.ts';
 import { eventually } from '../../../support/eventually.ts';
 import type { KafkaGround } from '../ground.ts';

@@ -2,8 +2,12 @@
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { pathToFileURL } from 'node:url';
-import { encodeLetter, originalOf } from '../../../../src/brokers/kafka/client/letters.ts';
-import { deadLetterTopic, resentGroup, resentTopic } from '../../../../src/brokers/kafka/client/records.ts';
+import { encodeLetter, originalOf } from '../../../../src/governance/brokers/kafka/client/letters.ts';
+import {
+  deadLetterTopic,
+  resentGroup,
+  resentTopic,
+} from '../../../../src/governance/brokers/kafka/client/records.ts';
 import { deadLettersLink } from '../../../../src/reports/places.ts';
 import { Consumer, type Delivery } from '../../../../src/sdk/index.ts';
 import { buildFormer } from '../../../real/former-build.ts';

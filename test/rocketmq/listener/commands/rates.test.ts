@@ -1,9 +1,9 @@
 /** Which limits a caller of the RocketMQ listener gets a share of, in a cluster that also has Streams. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { refusedSendAlerts } from '../../../../src/core/applications/refused-sends.ts';
 import { consumerGroupName, topicName } from '../../../../src/core/primitives/identifiers.ts';
 import { ownershipOf } from '../../../../src/core/state/applications/ownership.ts';
+import { refusedSendAlerts } from '../../../../src/governance/applications/refused-sends.ts';
 import { REQUEST, RESPONSE } from '../../../../src/rocketmq/wire/codes.ts';
 import { cluster, World } from '../../../core/sessions/fixture.ts';
 import { applicationOf } from '../../../core/state/applications/application-fixture.ts';

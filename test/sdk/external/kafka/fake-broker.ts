@@ -1,11 +1,14 @@
 /** A Kafka cluster in memory, as a producer or the only member of a consumer group sees it. Partition N of each topic is led by broker N. */
 import assert from 'node:assert/strict';
 import type { TestContext } from 'node:test';
-import { KafkaClient, type RequestTarget } from '../../../../src/brokers/kafka/client/kafka-client.ts';
-import { type KafkaLibrary, loadKafka } from '../../../../src/brokers/kafka/client/library.ts';
-import { resentTopic } from '../../../../src/brokers/kafka/client/records.ts';
+import {
+  KafkaClient,
+  type RequestTarget,
+} from '../../../../src/governance/brokers/kafka/client/kafka-client.ts';
+import { type KafkaLibrary, loadKafka } from '../../../../src/governance/brokers/kafka/client/library.ts';
+import { resentTopic } from '../../../../src/governance/brokers/kafka/client/records.ts';
 import type { SourcePlace } from '../../../../src/sdk/external/port.ts';
-import { batchBytes, tooLargeBatch } from '../../../brokers/kafka/batch-bytes.ts';
+import { batchBytes, tooLargeBatch } from '../../../governance/brokers/kafka/batch-bytes.ts';
 
 const TOPIC = 'clicks';
 const GROUP = 'billing';

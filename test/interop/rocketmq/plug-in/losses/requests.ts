@@ -3,10 +3,10 @@
  * stores which message.
  */
 import { z } from 'zod';
-import { readExtents, readOffsets } from '../../../../../src/brokers/rocketmq/requests.ts';
-import { sendRequest } from '../../../../../src/brokers/rocketmq/send-request.ts';
 import { must } from '../../../../../src/core/primitives/assert.ts';
 import type { Result } from '../../../../../src/core/primitives/refusal.ts';
+import { readExtents, readOffsets } from '../../../../../src/governance/brokers/rocketmq/requests.ts';
+import { sendRequest } from '../../../../../src/governance/brokers/rocketmq/send-request.ts';
 import { ADMIN_REQUEST, REQUEST, RESPONSE } from '../../../../../src/rocketmq/wire/codes.ts';
 import type { RemotingCommand } from '../../../../../src/rocketmq/wire/remoting-command.ts';
 import { eventually } from '../../../../support/eventually.ts';

@@ -1,3 +1,0 @@
-// caught by: brokers-imports
-import type { Thing } from '../http/thing.ts';
-export type Planted = Thing;

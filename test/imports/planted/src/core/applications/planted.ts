@@ -1,3 +1,0 @@
-// caught by: core-applications-imports
-import type { Thing } from '../promotion/thing.ts';
-export type Planted = Thing;

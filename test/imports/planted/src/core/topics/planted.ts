@@ -1,3 +1,0 @@
-// caught by: core-topics-imports
-import type { Thing } from '../promotion/thing.ts';
-export type Planted = Thing;

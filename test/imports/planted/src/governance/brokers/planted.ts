@@ -1,0 +1,3 @@
+// caught by: brokers-imports
+import type { Thing } from '../../http/thing.ts';
+export type Planted = Thing;
