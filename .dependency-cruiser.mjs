@@ -6,6 +6,7 @@
 const node = Symbol('node built-ins');
 const npm = (...names) => names.map((name) => `(^|/)node_modules/(@types/)?${name}/`);
 const core = (...folders) => folders.map((folder) => `^src/core/${folder}/`);
+const governance = (...folders) => folders.map((folder) => `^src/governance/${folder}/`);
 
 /** The pure code that listeners and platform may lean on. Consensus and its rules are reached by the node's ports. */
 const edge = core(
@@ -37,11 +38,21 @@ const mayImport = {
   'src/core/detection': [...core('primitives', 'state'), ...npm('zod')],
   'src/core/routing': core('primitives', 'streams', 'state'),
   'src/governance/applications': [
-    ...core('primitives', 'access', 'alerts', 'streams', 'state', 'routing', 'leader', 'topics'),
+    ...core('primitives', 'access', 'alerts', 'streams', 'state', 'routing', 'leader'),
+    ...governance('topics'),
+    '^src/contract/',
     ...npm('zod'),
+  ],
+  'src/governance/paging': [...core('primitives', 'alerts', 'state'), ...npm('zod')],
+  'src/governance/readiness': [
+    ...core('primitives', 'broker-config', 'state'),
+    ...governance('brokers'),
+    '^src/rocketmq/client/',
+    node,
   ],
   'src/governance/topics': [
     ...core('primitives', 'access', 'alerts', 'streams', 'broker-config', 'state', 'routing', 'leader'),
+    '^src/contract/',
     ...npm('zod'),
   ],
   'src/core/promotion': [...core('primitives', 'state', 'detection'), ...npm('zod')],
@@ -52,6 +63,8 @@ const mayImport = {
   ],
   'src/core/failover/redis': core('primitives', 'alerts', 'state', 'detection', 'promotion', 'leader'),
   'src/core/failover/rocketmq': core('primitives', 'alerts', 'broker-config', 'state', 'detection', 'leader'),
+  'src/core/site-moves': core('primitives', 'alerts', 'state', 'leader', 'failover/redis'),
+  'src/core/rotations': core('primitives', 'alerts', 'state', 'leader', 'failover/redis', 'site-moves'),
   'src/core/what-if': core(
     'primitives',
     'state',
@@ -70,6 +83,8 @@ const mayImport = {
     'leader',
     'failover/redis',
     'failover/rocketmq',
+    'site-moves',
+    'rotations',
     'streams',
     'sessions',
     'what-if',
@@ -83,7 +98,7 @@ const mayImport = {
   'src/governance/brokers': [
     inbound,
     ...edge,
-    ...core('topics'),
+    ...governance('topics'),
     '^src/contract/routes',
     '^src/redis/',
     '^src/rocketmq/(wire|client)/',
@@ -101,7 +116,8 @@ const mayImport = {
   ],
   'src/archive': [
     ...core('primitives'),
-    '^src/core/(state/applications/bounds|topics/flows/losses)',
+    '^src/core/state/applications/bounds',
+    '^src/governance/topics/flows/losses',
     '^src/(sdk|contract)/',
     '^src/governance/brokers/(kafka/client/(library|records)|rocketmq/own-property)',
     '^src/platform/(disk-log/durable-names|engine-flags)',
@@ -124,7 +140,8 @@ const mayImport = {
     inbound,
     turns,
     ...edge,
-    ...core('adoption', 'topics', 'applications', 'failover/rocketmq', 'sessions', 'what-if'),
+    ...core('adoption', 'failover/rocketmq', 'sessions', 'what-if'),
+    ...governance('topics', 'applications', 'paging'),
     '^src/core/site-moves/set-redirects',
     '^src/contract/',
     ...npm('fastify', 'zod'),
@@ -141,11 +158,10 @@ const mayImport = {
     outbound,
     '^src/contract/what-if',
     ...edge,
-    ...core('topics', 'applications'),
+    ...governance('topics', 'applications', 'paging', 'readiness', 'brokers'),
     '^src/redis/',
     '^src/rocketmq/(wire|client)/',
     '^src/reports/',
-    '^src/governance/brokers/',
     ...npm('birpc', 'p-limit', 'uuid', 'zod', '@platformatic'),
     node,
   ],
@@ -237,7 +253,7 @@ export default {
       name: 'core-imports-only-types-of-contract',
       comment: 'Only the listener parses HTTP requests, so core needs no schema of the contract at run time.',
       severity: 'error',
-      from: { path: '^src/core/' },
+      from: { path: '^src/(core|governance/(topics|applications))/' },
       to: { path: '^src/contract/', dependencyTypesNot: ['type-only'] },
     },
     {

@@ -34,12 +34,12 @@ usage: deploy/test.sh [--all] [--long [PART...]]
     rocketmq         The slow rows with real brokers: outages, restore, rotation, migration, older releases.
                      After a change to src/rocketmq, src/core/failover/rocketmq or the migration page.
     nearness         Real RocketMQ producers and consumers in two IDCs, through rules, faults, pauses and drills.
-                     After a change to src/governance/worker, src/governance/brokers/rocketmq, src/core/routing or the Java library.
+                     After a change to src/governance, src/core/routing or the Java library.
     governance       Every alert to owners, the search for messages, rate limits and services on real Redis and RocketMQ;
                      twenty minutes of traffic that must raise no alert.
-                     After a change to src/governance/worker, src/governance/brokers, src/governance/topics, src/governance/applications or deploy/observe.
+                     After a change to src/governance or deploy/observe.
     topics           The SDK and the gateway on real Redis, RocketMQ and Kafka, and topics that move between them.
-                     Also the archive under faults. After a change to src/sdk, src/gateway, src/archive, src/governance/brokers or src/governance/worker/changes.
+                     Also the archive under faults. After a change to src/sdk, src/gateway, src/archive or src/governance.
     soak             Random faults and operators' actions under stock clients, for 90 minutes: alerts, lost messages, and the nodes' memory.
                      Also grey faults of Redis groups, and ten minutes of heavy load that must page nobody.
                      After a change to alerts, failover or drills.

@@ -8,7 +8,7 @@ import { repositoryRoot, walkFiles } from '../support/repository.ts';
 
 const MOST_LINES = 14;
 const KIND = `(${BROKER_KINDS.join('|')})`;
-const KINDS_FOLDER = new RegExp(`^src/((brokers|core|core/state)/)?${KIND}/`);
+const KINDS_FOLDER = new RegExp(`^src/((governance/brokers|core|core/state)/)?${KIND}/`);
 /** `externalsOf` asks whether a topic is on Streams. */
 const ASKS_KIND = new RegExp(`([=!]==|case) '${KIND}'|'${KIND}' [=!]==|(?<!function )\\bexternalsOf\\(`);
 

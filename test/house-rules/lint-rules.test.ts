@@ -28,6 +28,7 @@ const planted: readonly (readonly [rule: string, file: string, text: string])[] 
     'src/core/promotion/files.ts',
     "import * as fs from 'node:fs';\nexport const x = fs;\n",
   ],
+  ['noRestrictedGlobals', 'src/governance/paging/clock.ts', 'export const now = () => Date.now();\n'],
   ['noExcessiveLinesPerFunction', 'src/cli/long.ts', longFunction],
   ['noExplicitAny', 'src/cli/loose.ts', `export const f = (value: ${'an'}y) => value;\n`],
   ['noNonNullAssertion', 'src/cli/bang.ts', 'export const f = (value: string | null) => value!.length;\n'],

@@ -11,6 +11,7 @@ import { findForbidden, isForeignHost } from './forbidden-text.ts';
 
 type SourceFile = { readonly file: string; readonly text: string };
 
+const PURE = /^src\/(core\/|governance\/(topics\/|applications\/|paging\/|readiness\/compare-brokers))/;
 const MOST_LINES = 1_000;
 /** A walk that finds fewer has lost its way. */
 const FEWEST_FILES = 40;
@@ -53,8 +54,8 @@ describe('source files', () => {
     );
   });
 
-  it('of the core touch no clock, timer, randomness or environment', () => {
-    const core = code.filter(({ file }) => file.startsWith('src/core/'));
+  it('with pure rules touch no clock, timer, randomness or environment', () => {
+    const core = code.filter(({ file }) => PURE.test(file));
     assert.ok(core.length > 0);
     assert.deepEqual(
       core.flatMap(({ file, text }) => findForbidden('core', file, text)),

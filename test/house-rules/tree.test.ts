@@ -7,7 +7,7 @@ import { STATE_SHARES } from '../../src/core/primitives/limits.ts';
 import { repositoryRoot, walkFiles } from '../support/repository.ts';
 
 /** Folders under src/ that only hold others. */
-const PARENTS = ['core', 'core/failover', 'net', 'rocketmq'];
+const PARENTS = ['core', 'core/failover', 'governance', 'net', 'rocketmq'];
 
 const folderOf = (file: string): string => {
   const parts = file.split('/');
@@ -40,7 +40,7 @@ describe('the tree', () => {
 
   it('has a source file behind every test that mirrors one', () => {
     const mirrors =
-      /^test\/(core|http|heartbeat|sentinel|redis|rocketmq|platform|contract|sdk|cli|console|main)\//;
+      /^test\/(core|governance\/(topics|applications|paging|readiness)|http|heartbeat|sentinel|redis|rocketmq|platform|contract|sdk|cli|console|main)\//;
     // `a-damage.test.ts` is another test of `a.ts`.
     const orphans = files
       .filter((file) => mirrors.test(file) && file.endsWith('.test.ts'))

@@ -7,7 +7,8 @@
 export const GROUPS = ['unit', 'computing', 'real'] as const;
 export type TestGroup = (typeof GROUPS)[number];
 
-const COMPUTING_FOLDER = /^test\/(core|simulation|house-rules)\//;
+const COMPUTING_FOLDER =
+  /^test\/(core|governance\/(topics|applications|paging|readiness)|simulation|house-rules)\//;
 /** The contracts of the ports wait with real timers. */
 const USES_THE_CLOCK = /performance\.now|Date\.now|processorMs|\/eventually\.ts'|-contract\.ts'/;
 

@@ -1,5 +1,5 @@
 /**
- * The scripts by which a topic's queues change. `brokers/streams/changes/README.md` says why messages with the same key
+ * The scripts by which a topic's queues change. `governance/brokers/streams/changes/README.md` says why messages with the same key
  * stay in order.
  *
  * KEYS[1] is the topic's route fence: a hash that rejects writes made with an outdated route. Its `index` is the oldest

@@ -5,9 +5,11 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { GroupName } from '../../core/primitives/identifiers.ts';
 import { sortedBy } from '../../core/primitives/lists.ts';
+import type { Command } from '../../core/state/command.ts';
 import { unlessEmpty } from '../../core/state/tier/patches.ts';
+import type { BugReporter } from '../brokers/contain-bug.ts';
+import type { BrokerAccessPorts } from '../brokers/host.ts';
 import { connectorOf } from '../brokers/rocketmq/requests.ts';
-import type { Feature, FeaturePorts } from '../worker/feature.ts';
 import { type BrokerReading, READINESS_LIMITS, SetComparison, type SetToCompare } from './compare-brokers.ts';
 import { readReadiness } from './read-broker.ts';
 
@@ -19,9 +21,16 @@ type Watch = {
   isReading: boolean;
 };
 
-type WatchPorts = Pick<FeaturePorts, 'node' | 'brokers' | 'onBug'>;
+type WatchPorts = {
+  readonly node: {
+    setsToCompare(): Promise<readonly SetToCompare[]>;
+    propose(command: Extract<Command, { type: 'brokerSet.noteBroker' }>): Promise<unknown>;
+  };
+  readonly brokers: BrokerAccessPorts;
+  readonly onBug: BugReporter;
+};
 
-export class ReadinessWatch implements Feature {
+export class ReadinessWatch {
   readonly #ports: WatchPorts;
   #watches = new Map<GroupName, Watch>();
   #readingSets = 0;

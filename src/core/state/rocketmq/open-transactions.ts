@@ -1,6 +1,6 @@
 /**
  * An open transaction can keep a RocketMQ master busy for 60 s while it steps down, so pollux suspends the master's
- * transaction checks during a move. `brokers/rocketmq/transaction-checks.ts` explains the details.
+ * transaction checks during a move. `governance/brokers/rocketmq/transaction-checks.ts` explains the details.
  */
 import type { MetadataState } from '../state.ts';
 import { masterBrokerOf } from './broker-set-queries.ts';

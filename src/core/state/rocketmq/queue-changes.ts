@@ -1,6 +1,6 @@
 /**
  * A change of a RocketMQ topic's queues. Meanwhile the topic is declared with its old and its new queues, and the phase says
- * which of them brokers read and write. `brokers/rocketmq/queue-change.ts` does the work of a phase, and proposes the next.
+ * which of them brokers read and write. `governance/brokers/rocketmq/queue-change.ts` does the work of a phase, and proposes the next.
  */
 import { z } from 'zod';
 import type { GroupName } from '../../primitives/identifiers.ts';

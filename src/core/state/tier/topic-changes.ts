@@ -1,7 +1,7 @@
 /**
  * A change of a topic's queues on Streams. The topic lists its old and its new queues for reading until the change ends.
- * `brokers/streams/changes` does the work of each phase at the leader, and proposes the next one. For a move to or from an
- * external cluster, `worker/changes/move.ts` does.
+ * `governance/brokers/streams/changes` does the work of each phase at the leader, and proposes the next one. For a move to or from an
+ * external cluster, `governance/worker/changes/move.ts` does.
  */
 import { z } from 'zod';
 import { unreachable } from '../../primitives/assert.ts';

@@ -1,3 +1,3 @@
-// caught by: core-applications-imports
+// caught by: governance-applications-imports
 import type { Thing } from '../../core/promotion/thing.ts';
 export type Planted = Thing;

@@ -1,3 +1,3 @@
-// caught by: brokers-imports
+// caught by: governance-brokers-imports
 import type { Thing } from '../../http/thing.ts';
 export type Planted = Thing;

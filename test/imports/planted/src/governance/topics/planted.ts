@@ -1,3 +1,3 @@
-// caught by: core-topics-imports
+// caught by: governance-topics-imports
 import type { Thing } from '../../core/promotion/thing.ts';
 export type Planted = Thing;

@@ -1,3 +1,3 @@
-// caught by: worker-imports
+// caught by: governance-worker-imports
 import type { Thing } from '../../platform/thing.ts';
 export type Planted = Thing;
