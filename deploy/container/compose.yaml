@@ -3,7 +3,7 @@
 name: pollux
 
 x-node: &node
-  image: pollux:0.6.0
+  image: pollux:0.7.0
   restart: unless-stopped
   # SIGTERM hands leadership over first; that takes up to five seconds.
   stop_grace_period: 15s

@@ -2,6 +2,6 @@ apiVersion: v2
 name: pollux
 description: A Raft-replicated nameserver tier over two datacentres and a witness
 type: application
-version: 0.6.0
-appVersion: 0.6.0
+version: 0.7.0
+appVersion: 0.7.0
 kubeVersion: ">=1.27.0-0"

@@ -1,5 +1,5 @@
 # docs/guides/kubernetes.md says how to install and run this chart.
-image: pollux:0.6.0
+image: pollux:0.7.0
 imagePullSecrets: []
 
 # Each entry runs one pollux node, as the pod RELEASE-KEY-0, where KEY is a, b or w. `zone` is required: the pod runs only

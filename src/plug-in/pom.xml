@@ -6,7 +6,7 @@
   <parent>
     <groupId>pollux</groupId>
     <artifactId>pollux-rocketmq-parent</artifactId>
-    <version>0.6.0</version>
+    <version>0.7.0</version>
     <relativePath>../sdk/java/pom.xml</relativePath>
   </parent>
   <artifactId>pollux-rocketmq-broker</artifactId>

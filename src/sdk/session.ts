@@ -18,7 +18,7 @@ import { Pacers } from './pacer.ts';
 import type { TierPort, TimePort } from './ports.ts';
 
 /** The version in package.json, which a bundled application cannot read. A test compares the two. */
-export const SDK_VERSION = '0.6.0';
+export const SDK_VERSION = '0.7.0';
 
 /** Counts the sends of a producer, or the handlers of a consumer. */
 export class ClientMeter {

@@ -27,7 +27,12 @@ import { LIMITS } from '../primitives/limits.ts';
  * command, a field or a rule to the replicated state takes the next number. The tier uses a level's features
  * once `tier.raiseLevel` is committed.
  */
-export const FEATURE_LEVEL = 11;
+export const FEATURE_LEVEL = 12;
+/**
+ * The feature level of the previous release, and the lowest at which a tier works. Below it, a node only replays its
+ * log, votes and reports its status, until its leader has raised the level.
+ */
+export const BASE_LEVEL = 11;
 /** From this level on, any topic's writes can be stopped, and the SDK reaches RocketMQ's own topics through proxies. */
 export const TOPICS_LEVEL = 8;
 /** The feature level that adds grants of topics, requests, and operators of some broker groups. */

@@ -6,7 +6,7 @@
   <parent>
     <groupId>pollux</groupId>
     <artifactId>pollux-rocketmq-parent</artifactId>
-    <version>0.6.0</version>
+    <version>0.7.0</version>
   </parent>
   <artifactId>pollux-rocketmq</artifactId>
   <description>Lets RocketMQ consumers read the queues of their own IDC, and holds clients to rate limits.</description>

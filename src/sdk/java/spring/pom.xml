@@ -6,7 +6,7 @@
   <parent>
     <groupId>pollux</groupId>
     <artifactId>pollux-rocketmq-parent</artifactId>
-    <version>0.6.0</version>
+    <version>0.7.0</version>
   </parent>
   <artifactId>pollux-rocketmq-spring-boot-starter</artifactId>
   <description>Installs pollux-rocketmq in the listeners and templates of rocketmq-spring.</description>
