@@ -85,7 +85,7 @@ Everything stays up until Ctrl-C. The console is at ${consoleUrl(tier)}. To try:
 const TO_TRY_ON_ROCKETMQ = `  npm run -s pollux -- broker-set history
   npm run -s pollux -- topic show orders
   npm run -s pollux -- backlog orders
-  npm run -s pollux -- plan allocation orders --consumer-group billing
+  npm run -s pollux -- topic plan-allocation orders --consumer-group billing
 `;
 
 function whatToTry({ tier }: GroundAccess): string {

@@ -59,8 +59,8 @@ function runNear(ground: RocketmqGround): Promise<readonly StepResult[]> {
   const showAndEvacuate = {
     ...evacuate,
     act: async () => {
-      await show(ground, 'route', TOPIC, '--idc', 'idc-a');
-      await show(ground, 'clients', '--queues', '--cluster', CLUSTER);
+      await show(ground, 'topic', 'route', TOPIC, '--idc', 'idc-a');
+      await show(ground, 'topic', 'clients', '--queues', '--cluster', CLUSTER);
       await show(ground, 'topic', 'retention', TOPIC);
       await evacuate.act(ground);
     },

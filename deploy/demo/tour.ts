@@ -45,7 +45,7 @@ export class Tour {
   async deployment({ handledIn }: Traffic): Promise<void> {
     this.#view.chapter('Four consumers share the queues; those of idc-a are paused for a deployment');
     await eventually('both IDCs read', () => Object.values(handledIn).every((count) => count >= ENOUGH));
-    await this.#pollux('clients');
+    await this.#pollux('topic clients');
     await this.#pollux(`consumer-group pause ${CONSUMER_GROUP} --idc idc-a --wait`);
     const before = { ...handledIn };
     const since = (idc: keyof typeof handledIn): number => handledIn[idc] - before[idc];
@@ -96,9 +96,9 @@ export class Tour {
     tell(`1200 cents for Ada are sent with a delay of ${DELAY_MS / 1_000} s`);
     await producer.send('refunds', { body: { customer: 'Grace', cents: 700 } });
     await eventually('one refund is paid, and one put aside', () => paid.has('Ada') && isPutAside);
-    await this.#pollux('dead-letters list refunds bank');
+    await this.#pollux('topic dead-letters list refunds bank');
     locked.clear();
-    await this.#pollux('dead-letters resend refunds bank --all');
+    await this.#pollux('topic dead-letters resend refunds bank --all');
     await eventually('the resent refund is paid', () => paid.has('Grace'));
   }
 

@@ -39,30 +39,30 @@ const adoptionPlan = (group: string) =>
 
 const CASES: readonly (readonly [line: string, answers: readonly FakeAnswer[], said: RegExp])[] = [
   [
-    'evacuate idc-a',
+    'idc evacuate idc-a',
     [drillStarted],
     /evacuation of idc-a goes on in the tier; 'pollux drill show drill-1' follows it, 'pollux idc evacuate idc-a --abort' ends it$/,
   ],
-  ['evacuate idc-b', [], /no answer yet, and the tier may still carry it out/],
+  ['idc evacuate idc-b', [], /no answer yet, and the tier may still carry it out/],
   [
-    'evacuate idc-a --parallel 2',
+    'idc evacuate idc-a --parallel 2',
     [drillStarted, json({ ...drillDetail, outcome: 'completed' })],
     /goes on draining it; 'pollux status' says when/,
   ],
-  ['return idc-a', [drillStarted], /goes on in the tier; .*'pollux idc return idc-a --abort' ends it$/],
+  ['idc return idc-a', [drillStarted], /goes on in the tier; .*'pollux idc return idc-a --abort' ends it$/],
   [
     'drill rotation',
     [json({ kind: 'rotationStarted', rotationId: 'rotation-1' }, 202)],
     /rotation-1 goes on in the tier; .*'pollux drill abort' ends it$/,
   ],
-  ['switchover orders-a', [], /finishes it or gives it up .*'pollux history list --group orders-a'/],
+  ['group switchover orders-a', [], /finishes it or gives it up .*'pollux history list --group orders-a'/],
   [
-    'failover orders-a',
+    'group failover orders-a',
     [json({ kind: 'moveStarted', recordId: 'move-1', epoch: 4 }, 202)],
     /cannot be aborted; 'pollux history show move-1' follows it$/,
   ],
   [
-    'group add orders-a --replica 127.0.0.1:7101@idc-a --cluster east',
+    'group add orders-a --server 127.0.0.1:7101@idc-a --cluster east',
     [committed],
     /goes on setting it up; 'pollux group show orders-a --cluster east' follows it/,
   ],
@@ -78,12 +78,12 @@ const CASES: readonly (readonly [line: string, answers: readonly FakeAnswer[], s
   ],
   ['group release orders-a', [json(detail), committed], /goes on in the tier.*\n.*SENTINEL MONITOR orders-a/],
   [
-    'replica drain orders-a orders-a-2',
+    'server drain orders-a orders-a-2',
     [json({ kind: 'plan', plan }), committed],
     /goes on in the tier; 'pollux group show orders-a' follows it$/,
   ],
   [
-    'password change orders-a --from-env NEW_PASSWORD',
+    'group password change orders-a --from-env NEW_PASSWORD',
     [json({ groups: [summary], stale: false }), committed],
     /goes on in the tier; 'pollux group password list orders-a' follows it$/,
   ],
@@ -98,12 +98,14 @@ for (const [line, answers, said] of CASES)
   });
 
 test('with --json an interrupted command writes one value, also for SIGTERM', async () => {
-  const { error } = JSON.parse((await interrupt('evacuate idc-a --json', [drillStarted], 'SIGTERM')).stdout);
+  const { error } = JSON.parse(
+    (await interrupt('idc evacuate idc-a --json', [drillStarted], 'SIGTERM')).stdout,
+  );
   assert.equal(error.code, 'interrupted');
   assert.match(error.message, /--abort/);
 });
 
 test('a command that changes nothing claims nothing', async () => {
-  for (const line of ['group list', 'evacuate idc-a --plan'])
+  for (const line of ['group list', 'idc evacuate idc-a --plan'])
     assert.doesNotMatch((await interrupt(line, [])).stderr, /interrupted/);
 });

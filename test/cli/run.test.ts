@@ -12,7 +12,7 @@ import { runAgainst, runLine } from './run-against.ts';
 
 const noGroups = json({ groups: [], stale: false });
 const committed = json({ kind: 'committed', index: 9 });
-const remove = ['group', 'remove', 'orders-a'];
+const remove = ['group', 'release', 'orders-a'];
 /** One question, and that is a change. */
 const change = ['topic', 'remove', 'orders'];
 
@@ -59,14 +59,14 @@ describe('exit codes', () => {
       ['group', 'show'],
       ['group', 'list', '--nonsense'],
       ['group', 'add', 'x'],
-      ['group', 'add', 'x', '--replica', 'somewhere'],
-      ['group', 'add', 'x', '--replica', '127.0.0.1:1@idc-a', '--policy', 'most'],
+      ['group', 'add', 'x', '--server', 'somewhere'],
+      ['group', 'add', 'x', '--server', '127.0.0.1:1@idc-a', '--policy', 'most'],
       ['group', 'set', 'x'],
-      ['group', 'set', 'x', '--detection-ms', 'soon'],
-      ['acknowledge'],
-      ['stop-automatic'],
-      ['stop-automatic', '--all', '--group', 'x'],
-      ['stop-automatic', '--resume', '--all', '--reason', 'x'],
+      ['group', 'set', 'x', '--detection', 'soon'],
+      ['group', 'acknowledge'],
+      ['automation', 'pause'],
+      ['automation', 'pause', '--all', '--group', 'x'],
+      ['automation', 'resume', '--all', '--reason', 'x'],
       ['status', '--timeout', '0'],
       ['status', '--token-file', '/does/not/exist'],
     ]) {

@@ -85,7 +85,7 @@ test('clients find it under its old name, in answers and events', async (t) => {
   subscriber.on('message', (_, text) => events.push(text));
   await eventually('the node takes a subscriber', () => subscriber.subscribe('+switch-master'));
   await eventually('a write is taken', () => client.set('key', 'value').catch(() => null));
-  const moved = await pollux('switchover', GROUP);
+  const moved = await pollux('group', 'switchover', GROUP);
   assert.equal(moved.code, 0, moved.stderr);
   await eventually('the switch is published', () => events.length > 0);
   assert.equal(events[0], `${NAME} 127.0.0.1 ${master.port} 127.0.0.1 ${slave.port}`);
@@ -111,9 +111,9 @@ test('servers that are declared by name and follow a number are fit', async (t) 
     'group',
     'add',
     'named',
-    '--replica',
+    '--server',
     `localhost:${first.port}@idc-a`,
-    '--replica',
+    '--server',
     `localhost:${second.port}@idc-b`,
   );
   assert.equal(added.code, 0, added.stderr);
@@ -122,7 +122,7 @@ test('servers that are declared by name and follow a number are fit', async (t) 
 test('a managed service is refused as one, and can be watched', async (t) => {
   const config = ['CONFIG', 'REPLICAOF', 'SLAVEOF', 'ACL', 'SYNC'].map((name) => `rename-command ${name} ""`);
   const service = await serverFor(t, { config });
-  const line = ['group', 'add', 'hosted', '--replica', `${service.address}@idc-a`];
+  const line = ['group', 'add', 'hosted', '--server', `${service.address}@idc-a`];
   const refused = await pollux(...line);
   assert.equal(refused.code, 1);
   assert.match(refused.stderr, /looks like a managed service.*--watch-only/);

@@ -231,7 +231,7 @@ test('beside the Sentinels one is watched first, and is then taken with the othe
   assert.equal(watched.code, 0, watched.stderr);
   for (const sentinel of sentinels) assert.match(await infoOfSentinel(sentinel), /sentinel_masters:2/);
   assert.equal((await group('stock')).watchOnly, true);
-  const added = await pollux('group', 'add', 'orders', '--replica', `${orders[0]?.address}@idc-a`);
+  const added = await pollux('group', 'add', 'orders', '--server', `${orders[0]?.address}@idc-a`);
   assert.match(added.stderr, /A Sentinel watches the server/);
 
   const runIds = await runIdsOf([...orders, ...stock]);

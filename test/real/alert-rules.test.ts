@@ -277,7 +277,7 @@ test('a cut line fires one critical rule, and a group with another failure fires
 });
 
 test('each group and broker set that takes no writes fires a critical rule with its name', async () => {
-  await operate(ground, 'stop-automatic --group stopped --reason test');
+  await operate(ground, 'automation pause --group stopped --reason test');
   await Promise.all([fillMaster('full'), loseFixedMaster('fixed'), blockBrokerSet('blocked')]);
   await Promise.all([server('stopped-1').kill(), server('short-2').kill()]);
   await criticalRulesAre(...WITHOUT_WRITES);

@@ -330,7 +330,10 @@ test('every field of every RocketMQ request', async () => {
   for (const text of TEXTS) {
     const route = await client.ask(REQUEST.getRouteInfoByTopic, { fields: { topic: text } });
     assert.equal(route.code, 0, route.remark ?? '');
-    assert.match(await printed('plan', 'allocation', text, '--consumers', 'c@1@idc-a'), /4 queues to read/);
+    assert.match(
+      await printed('topic', 'plan-allocation', text, '--consumers', 'c@1@idc-a'),
+      /4 queues to read/,
+    );
   }
 });
 
@@ -362,7 +365,7 @@ test('every text field of the HTTP contract', async (t) => {
       if (name === 'heartbeat') await printed('group', 'show', HTTP_GROUP);
       if (name === 'groupChange') await printed('group', 'show', GROUP);
       if (name === 'groupAdd') await printed('group', 'show', added);
-      if (name === 'clientSession') await printed('clients');
+      if (name === 'clientSession') await printed('topic', 'clients');
       if (name.startsWith('consumerGroup')) await printed('consumer-group', 'show', CONSUMER_GROUP);
       if (name === 'applicationApply') await printed('application', 'show', added);
       if (name === 'topicAdd') await printed('topic', 'show', added);
@@ -494,7 +497,7 @@ test('the errors of a server', async () => {
       'group',
       'add',
       'unfit',
-      '--replica',
+      '--server',
       `127.0.0.1:${stranger}@idc-a`,
       '--policy',
       'async',
@@ -512,14 +515,14 @@ test('the errors of a server', async () => {
 });
 
 test('all of it is text on the command line, in HTTP answers, logs, metrics and redis.conf', async () => {
-  for (const noun of ['group', 'topic', 'broker-set', 'history', 'drill', 'token', 'backlog'])
-    await printed(noun, 'list');
+  for (const noun of ['group', 'topic', 'broker-set', 'history', 'drill', 'tier token', 'topic retention'])
+    await printed(...noun.split(' '), 'list');
   for (const line of [
     ['status'],
     ['history', 'changes', '--limit', '100'],
     ['topic', 'near'],
     ['consumer-group', 'list'],
-    ['stop-automatic', '--list'],
+    ['automation', 'list'],
   ])
     assert.match(await printed(...line), /\\u001b\[31m.*\\r\\nFORGED\\u202e/);
   const { records } = ENDPOINTS.historyList.answer.parse(

@@ -237,16 +237,19 @@ after(async () => {
 
 test('a backup holds no secret, and brings a deleted topic back after showing a plan', async () => {
   await pollux('topic', 'add', 'refunds', '--queues', `${REDIS}=2`);
-  assert.match(await pollux('backup', fileOf('night')), /confirmed: +by a majority/);
+  assert.match(await pollux('tier', 'backup', fileOf('night')), /confirmed: +by a majority/);
   assert.equal(statSync(fileOf('night')).mode & 0o777, 0o600);
   for (const secret of ['operator-token', 'peer-secret', 'steering-secret'])
     assert.ok(!readFileSync(fileOf('night')).includes(readFileSync(fileOf(secret), 'utf8').trim()), secret);
   const route = async () =>
     (await ground.tier.call('GET', '/v1/routes/refunds?consistency=linearizable')).status;
   await ground.tier.call('DELETE', '/v1/topics/refunds');
-  assert.match(await pollux('restore', fileOf('night')), /the same tier.*add +topic +default\/refunds/s);
+  assert.match(
+    await pollux('tier', 'restore', fileOf('night')),
+    /the same tier.*add +topic +default\/refunds/s,
+  );
   assert.equal(await route(), 404);
-  assert.match(await pollux('restore', fileOf('night'), '--apply'), /Restored: 1 change\./);
+  assert.match(await pollux('tier', 'restore', fileOf('night'), '--apply'), /Restored: 1 change\./);
   assert.equal(await route(), 200);
 });
 
@@ -254,7 +257,7 @@ test('a restore into other nodes is refused with another steering secret, and wh
   const spare = await startTier({ configuration: { redis: { steeringSecret: { file: 'peer-secret' } } } });
   t.after(() => spare.close());
   const refusal = async () =>
-    (await runPollux(['restore', fileOf('night'), '--apply'], environmentOf(spare))).stderr;
+    (await runPollux(['tier', 'restore', fileOf('night'), '--apply'], environmentOf(spare))).stderr;
   assert.match(await refusal(), /No server accepts the steering secret/);
   await Promise.all(spare.nodes.map((node) => node.kill()));
   copyFileSync(fileOf('steering-secret'), join(spare.directory, 'peer-secret'));
@@ -317,7 +320,7 @@ test("a tier restored from last night's backup takes its brokers back, with the 
   await bringBack();
   staleHttp.start();
   staleRocketmq.server.model.state = asMaster;
-  await pollux('restore', fileOf('night'), '--apply');
+  await pollux('tier', 'restore', fileOf('night'), '--apply');
   await Promise.all(rocketmqBrokers.map((broker) => broker.connect()));
 
   await assertGoesOn(earlier);
@@ -329,7 +332,7 @@ test("a tier restored from last night's backup takes its brokers back, with the 
   const next = staleRocketmq.server.model.told.at(-1) ?? assert.fail();
   assert.equal(next.masterBrokerId, told.masterBrokerId);
   assert.ok(next.masterEpoch > told.masterEpoch && next.syncStateSetEpoch > told.syncStateSetEpoch);
-  assert.match(await pollux('restore', fileOf('night')), /nothing to restore/);
+  assert.match(await pollux('tier', 'restore', fileOf('night')), /nothing to restore/);
   assert.ok(scheduled().length >= 2 * KEPT, 'the backups of the lost tier stay');
 });
 
@@ -343,14 +346,14 @@ test(
     await replaceTier();
     const missing = server(master === server(4).id ? 3 : 4);
     await missing.redis.kill();
-    await pollux('restore', fileOf('night'), '--apply');
+    await pollux('tier', 'restore', fileOf('night'), '--apply');
     const advice = new RegExp(
       `: ${missing.id} cannot be read.*${master} is a master of sync set.*--to SERVER`,
     );
     await eventually('an alert names the next step', async () =>
       (await ground.group(REDIS)).alerts.some(({ message }) => advice.test(message)),
     );
-    const force = ['failover', REDIS, '--unsafe', '--reason', 'its rack is gone'];
+    const force = ['group', 'failover', REDIS, '--unsafe', '--reason', 'its rack is gone'];
     assert.match((await run(...force)).stderr, advice);
     await pollux(...force, '--to', master);
     await missing.redis.start();
@@ -366,12 +369,13 @@ test(
     const earlier = await counters();
     await Promise.all(tier.nodes.map((node) => node.kill()));
     await tier.nodes[0].start();
-    assert.match((await run('backup', fileOf('last'))).stderr, /noLeader.*--allow-stale/);
-    assert.match(await pollux('backup', fileOf('last'), '--allow-stale'), /may be stale/);
+    assert.match((await run('tier', 'backup', fileOf('last'))).stderr, /noLeader.*--allow-stale/);
+    assert.match(await pollux('tier', 'backup', fileOf('last'), '--allow-stale'), /may be stale/);
     const token = randomUUID();
     writeFileSync(fileOf('operator-token'), token);
     await replaceTier();
     const shown = await pollux(
+      'tier',
       'restore',
       fileOf('last'),
       '--apply',

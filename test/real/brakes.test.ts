@@ -45,9 +45,9 @@ const epochIs = (epoch: number) => async () => {
 };
 
 test('settings are changed while the group runs, and refused where they make no sense', async () => {
-  assert.match(await pollux('group', 'set', GROUP, '--detection-ms', '800'), /detection 800 ms/);
+  assert.match(await pollux('group', 'set', GROUP, '--detection', '800ms'), /detection 800 ms/);
   assert.equal((await ground.group(GROUP)).detectionMs, 800);
-  const tooShort = await run('group', 'set', GROUP, '--detection-ms', '150');
+  const tooShort = await run('group', 'set', GROUP, '--detection', '150ms');
   assert.equal(tooShort.code, 1);
   assert.match(tooShort.stderr, /servers are probed every 100 ms[\s\S]*at least 200/);
   assert.match(
@@ -74,7 +74,7 @@ test('a killed master is replaced although the group cools down, a silent one on
   await eventually('the alert is raised', async () => /coolingDown/.test(await pollux('status')));
   assert.equal((await ground.group(GROUP)).epoch, 3);
   assert.match(await pollux('history', 'list'), /coolingDown/);
-  await pollux('acknowledge', GROUP, '--note', 'the switch was replaced');
+  await pollux('group', 'acknowledge', GROUP, '--reason', 'the switch was replaced');
   await eventually('the failover follows', epochIs(4));
   third.redis.signal('SIGCONT');
   await eventually('everybody is back', async () => isWhole(await ground.group(GROUP)));
@@ -88,7 +88,7 @@ test('where nothing can be proven the command line says what is missing, what it
   assert.ok(gone !== undefined);
   await Promise.all([gone.redis.kill(), currentMaster.redis.kill()]);
   await eventually('the alert is raised', async () => /unprovable/.test(await pollux('status')));
-  const refused = await run('failover', GROUP);
+  const refused = await run('group', 'failover', GROUP);
   assert.equal(refused.code, 1);
   for (const said of [
     new RegExp(`${gone.id}: does not answer`),
@@ -96,7 +96,7 @@ test('where nothing can be proven the command line says what is missing, what it
     /pollux group failover orders-a --unsafe --reason/,
   ])
     assert.match(refused.stderr, said);
-  const forced = await pollux('failover', GROUP, '--unsafe', '--reason', 'both are in the river');
+  const forced = await pollux('group', 'failover', GROUP, '--unsafe', '--reason', 'both are in the river');
   assert.match(forced, /unsafe by operator, both are in the river/);
   assert.match(forced, /loss: +\d+ bytes predicted/);
 });

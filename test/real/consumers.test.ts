@@ -93,7 +93,7 @@ test('ten consumers read two queues each, in their own IDC, and `pollux topic cl
   await t.test(`three of them are of ${FORMER}`, leftOutIf(why), () =>
     assert.deepEqual([...withoutGeneration].sort(), RELEASED),
   );
-  const listed = await operate(ground, 'clients');
+  const listed = await operate(ground, 'topic clients');
   for (const { member } of handlings) assert.ok(listed.includes(member), listed);
   assert.deepEqual(readUnderTwoGenerations(applications.log()), []);
   t.diagnostic(`${repeats(applications.log())} messages were handled again while they started`);
@@ -160,9 +160,9 @@ test('a dead letter is resent to its own consumer group only, and then all is tr
     'it is listed with its reason',
     async () =>
       attempts.length === 2 &&
-      (await operate(ground, `dead-letters list ${TOPIC} audit`)).includes('the ledger is closed'),
+      (await operate(ground, `topic dead-letters list ${TOPIC} audit`)).includes('the ledger is closed'),
   );
-  await operate(ground, `dead-letters resend ${TOPIC} audit --all`);
+  await operate(ground, `topic dead-letters resend ${TOPIC} audit --all`);
   await eventually('it is handled', () => attempts.length === 3);
   assert.deepEqual(attempts, [1, 2, 1]);
 

@@ -109,7 +109,7 @@ test('pause --wait outlasts the death of the leader, and returns when the last h
   const pausing = pollux('consumer-group pause audit --wait').finally(() => {
     hasReturned = true;
   });
-  assert.match(await pollux('consumer-group pause audit --wait-seconds 1', 4), /the time is over/);
+  assert.match(await pollux('consumer-group pause audit --max-wait 1s', 4), /the time is over/);
   await (await ground.tier.leader()).kill();
   await allClientsAreKnown();
   assert.equal(hasReturned, false);

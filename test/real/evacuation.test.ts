@@ -76,13 +76,13 @@ test('an IDC is evacuated as its plan said, and returned to, under traffic', asy
   await acknowledgesMore(50);
   assert.equal(await mastersIn('idc-a'), GROUPS.length);
   type Plan = { rows: { group: string; move: { to: { replica: string; site: string } } | null }[] };
-  const { rows } = await pollux<Plan>('evacuate', 'idc-a', '--plan');
+  const { rows } = await pollux<Plan>('idc', 'evacuate', 'idc-a', '--plan');
   assert.deepEqual(
     rows.map(({ group, move }) => [group, move?.to.site]),
     GROUPS.map((group) => [group, 'idc-b']),
   );
 
-  const out = await drilled('evacuate', 'idc-a', '--parallel', String(PARALLEL));
+  const out = await drilled('idc', 'evacuate', 'idc-a', '--parallel', String(PARALLEL));
   assert.equal(out.drill.outcome, 'completed', JSON.stringify(out.drill));
   assert.ok(out.most <= PARALLEL, `${out.most} groups at once`);
   assert.deepEqual(
@@ -93,7 +93,7 @@ test('an IDC is evacuated as its plan said, and returned to, under traffic', asy
   assert.equal((await pollux<StatusAnswer>('status')).idcs[0]?.state, 'drained');
   await acknowledgesMore(50);
 
-  const back = await drilled('return', 'idc-a', '--healthy-seconds', '1');
+  const back = await drilled('idc', 'return', 'idc-a', '--healthy', '1s');
   assert.equal(back.drill.outcome, 'completed', JSON.stringify(back.drill));
   assert.ok(back.most <= 1, `${back.most} groups at once`);
   assert.equal(await mastersIn('idc-a'), GROUPS.length);
@@ -101,7 +101,7 @@ test('an IDC is evacuated as its plan said, and returned to, under traffic', asy
 });
 
 test('a master that was failed over comes back by itself where a rule says so', async () => {
-  await pollux('return-rule', '--group', 'orders-a', '--prefer', 'idc-a', '--after-seconds', '2');
+  await pollux('idc', 'return-rule', '--group', 'orders-a', '--prefer', 'idc-a', '--after', '2s');
   const server = ground.groups[0]?.servers[0];
   assert.ok(server);
   await server.redis.kill();

@@ -79,7 +79,7 @@ const isWhole = (name: string): Promise<unknown> =>
 
 async function replicaOptions(password: string, ...sites: string[]): Promise<string> {
   const options = [];
-  for (const site of sites) options.push(`--replica ${(await newServer(password)).address}@${site}`);
+  for (const site of sites) options.push(`--server ${(await newServer(password)).address}@${site}`);
   return options.join(' ');
 }
 
@@ -109,7 +109,7 @@ test('each group has its own login, and no node restarts for it', async () => {
   ])
     assert.match(plan, part);
   await pollux(
-    `${orders} --password-file ${fileOf('orders')} --use queue --on-shortage degrade --cooldown-ms 0`,
+    `${orders} --password-file ${fileOf('orders')} --use queue --on-shortage degrade --cooldown 0s`,
   );
   await pollux(
     `group add cache ${await replicaOptions(passwords.cache, 'idc-a', 'idc-b')} --password-file ${fileOf('cache')} --use cache`,
@@ -178,12 +178,12 @@ test('--all and --label select groups, and a change stops at the first failure',
     'maxmemory',
     '0',
   ]);
-  assert.match(await pollux('group set --label team=shoq --cooldown-ms 0', 1), /has no group with team=shoq/);
+  assert.match(await pollux('group set --label team=shoq --cooldown 0s', 1), /has no group with team=shoq/);
   assert.match(
     await pollux('group align --all --set no-such-setting=1', 1),
     /failed for 1 of 1 group: cache; not begun: orders/,
   );
-  assert.match(await pollux('group set cache --all --cooldown-ms 0', 2), /name one group/);
+  assert.match(await pollux('group set cache --all --cooldown 0s', 2), /name one group/);
   await pollux(`group reader add --all metrics --exporter --out ${fileOf('metrics')}`);
   const password = readFileSync(fileOf('metrics'), 'utf8').trim();
   for (const name of ['orders', 'cache'])
@@ -265,13 +265,13 @@ test('a running group moves to TLS without a full resync, and fails over there',
     ) > 0,
   );
   await pollux('topic add events --queues orders=1');
-  await pollux('topic backlog events');
+  await pollux('topic retention events');
 });
 
 test("an administrator's login alone opens no producers' user, and a wrong login is not stored", async () => {
   const config = [`user admin on >${passwords.renewed} ~* &* +@all`];
   const pair = [await newServer(passwords.spare, ...config), await newServer(passwords.spare, ...config)];
-  const replicas = pair.map(({ address }, nth) => `--replica ${address}@idc-${'ab'[nth]}`).join(' ');
+  const replicas = pair.map(({ address }, nth) => `--server ${address}@idc-${'ab'[nth]}`).join(' ');
   await pollux(`group add stock ${replicas} --admin-user admin --admin-password-file ${fileOf('renewed')}`);
   await isWhole('stock');
   const producers = `w-${(await group('stock')).syncSetVersion}`;
@@ -290,9 +290,7 @@ test('a group is added over TLS at nodes that have none', async () => {
     await newServer(passwords.spare, 'tls-replication yes'),
     await newServer(passwords.spare, 'tls-replication yes'),
   ];
-  const replicas = pair
-    .map(({ tlsPort }, nth) => `--replica 127.0.0.1:${tlsPort}@idc-${'ab'[nth]}`)
-    .join(' ');
+  const replicas = pair.map(({ tlsPort }, nth) => `--server 127.0.0.1:${tlsPort}@idc-${'ab'[nth]}`).join(' ');
   await pollux(`group add secure ${replicas} --password-file ${fileOf('spare')} ${TLS}`);
   await isWhole('secure');
   await pollux('group release secure');

@@ -82,9 +82,9 @@ async function startGroup(t: TestContext) {
   };
   const passwordFile = join(tier.directory, 'redis-password');
   writeFileSync(passwordFile, PASSWORD, { mode: 0o600 });
-  const replicas = servers.map(({ address }, at) => `--replica ${address}@${at < 2 ? 'idc-a' : 'idc-b'}`);
+  const replicas = servers.map(({ address }, at) => `--server ${address}@${at < 2 ? 'idc-a' : 'idc-b'}`);
   await pollux(
-    `group add orders ${replicas.join(' ')} --password-file ${passwordFile} --on-shortage degrade --detection-ms 5000 --no-wait`,
+    `group add orders ${replicas.join(' ')} --password-file ${passwordFile} --on-shortage degrade --detection 5s --no-wait`,
   );
   const group = async () => groupDetailSchema.parse((await tier.call('GET', '/v1/groups/orders')).body);
   return { tier, pager, servers, pollux, group };

@@ -53,8 +53,8 @@ async function pollux(line: string, of = tier): Promise<string> {
 }
 
 const addLine = (name: string, addresses: readonly string[]): string =>
-  `group add ${name} --on-shortage degrade --cooldown-ms 0 --detection-ms 3000 ` +
-  addresses.map((address, at) => `--replica ${address}@${at < 2 ? 'idc-a' : 'idc-b'}`).join(' ');
+  `group add ${name} --on-shortage degrade --cooldown 0s --detection 3s ` +
+  addresses.map((address, at) => `--server ${address}@${at < 2 ? 'idc-a' : 'idc-b'}`).join(' ');
 
 const shown = async (name: string, of = tier) =>
   groupDetailSchema.parse((await of.call('GET', `/v1/groups/${name}`)).body);
@@ -162,10 +162,10 @@ describe('one tier', { concurrency: 4 }, () => {
     const [, , slave] = servers;
     await restartWith(slave, slave.template);
     assert.match(await alertOf('locked', 'lockedOut'), /pollux server take locked locked-3$/);
-    assert.match(await pollux('replica take locked locked-3'), TAKEN);
+    assert.match(await pollux('server take locked locked-3'), TAKEN);
     await becomesWhole('locked', servers);
     const lines = await pollux(
-      `replica config locked locked-3 --secret-file ${join(tier.directory, 'steering-secret')}`,
+      `server config locked locked-3 --secret-file ${join(tier.directory, 'steering-secret')}`,
     );
     await restartWith(slave, slave.template + lines);
     await assert.rejects(ask(slave, 'SET', 'stray-write', '1'), /READONLY/);
@@ -174,16 +174,16 @@ describe('one tier', { concurrency: 4 }, () => {
 
   test("another group's server at a dead master's address is named, hidden, and taken only with --unsafe", async (t) => {
     const [orders, [, , stranger]] = await Promise.all([groupFor(t, 'orders'), groupFor(t, 'billing', AOF)]);
-    await pollux('stop-automatic --group orders --reason test');
+    await pollux('automation pause --group orders --reason test');
     await orders[0].kill();
     await restartWith(stranger, atPort(stranger, orders[0].port));
     assert.match(await alertOf('orders', 'otherGroup'), /orders-1 .* data of group default\/billing/);
     await namesNoMaster('orders');
-    assert.match(await pollux('replica take orders orders-1 --plan'), /keys: +1\n.*needs --unsafe/s);
-    assert.match(await pollux('replica take orders orders-1'), /was not taken/);
+    assert.match(await pollux('server take orders orders-1 --plan'), /keys: +1\n.*needs --unsafe/s);
+    assert.match(await pollux('server take orders orders-1'), /was not taken/);
     assert.deepEqual(await orders[0].client().keys('*'), ['billing']);
-    await pollux('failover orders');
-    await pollux('replica take orders orders-1 --unsafe');
+    await pollux('group failover orders');
+    await pollux('server take orders orders-1 --unsafe');
     await becomesWhole('orders', orders);
     assert.deepEqual(await ask(orders[0], 'KEYS', '*'), ['orders']);
   });
@@ -208,7 +208,7 @@ describe('one tier', { concurrency: 4 }, () => {
     await restartWith(other, moved(other, one.port));
     assert.match(await alertOf('swapped', 'otherReplica'), /swapped addresses/);
     for (const id of ['swapped-2', 'swapped-3'])
-      assert.match(await pollux(`replica take swapped ${id}`), TAKEN);
+      assert.match(await pollux(`server take swapped ${id}`), TAKEN);
     await becomesWhole('swapped', servers);
   });
 
@@ -294,12 +294,12 @@ test('a second tier is refused while the first lives, follows it once it is gone
   await ask(slave, 'SAVE');
   await restartWith(slave, firstFile);
   await becomesWhole('twice', servers, second);
-  await pollux('switchover twice --to twice-3', second);
+  await pollux('group switchover twice --to twice-3', second);
 
   await Promise.all(tier.nodes.map((node) => node.start()));
   assert.match(await alertOf('twice', 'otherTier'), /belongs to another tier/);
   await namesNoMaster('twice');
-  assert.match(await pollux('replica take twice twice-1 --unsafe'), /another tier manages this server/);
+  assert.match(await pollux('server take twice twice-1 --unsafe'), /another tier manages this server/);
   await becomesWhole('twice', servers, second);
   assert.deepEqual(await ask(servers[2], 'KEYS', '*'), ['twice']);
 });

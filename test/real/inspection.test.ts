@@ -176,7 +176,7 @@ it('reports slow, large, barred and unused things by owner, on request and on sc
   t.diagnostic(`\n${text}`);
   assert.match(text, /It covers only the last /);
   const page = join(reports, 'asked.html');
-  await pollux(`inspect --output ${page}`);
+  await pollux(`inspect --out ${page}`);
   assert.match(readFileSync(page, 'utf8'), /team &#60;billing&#62;.*slow handling/s);
   await eventually('a scheduled report has the findings', () => {
     const files = readdirSync(reports).filter((name) => /^pollux-report-pollux-a-.*\.html$/.test(name));

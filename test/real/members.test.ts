@@ -212,7 +212,7 @@ test('a node moves to another address with its data directory, and no other node
 test('the last survivor recovers, and follows a failover that it had missed', async () => {
   for (let count = 0; count < 2; count += 1)
     servers.push(await startRedis({ config: ['repl-diskless-sync-delay 0'] }));
-  const replicas = servers.flatMap(({ address }, at) => ['--replica', `r${at}=${address}@idc-${'ab'[at]}`]);
+  const replicas = servers.flatMap(({ address }, at) => ['--server', `r${at}=${address}@idc-${'ab'[at]}`]);
   await succeeds('group', 'add', 'orders', ...replicas);
   await allAreWell();
   const groupAt = (name: string) => get<GroupDetail>(name, '/v1/groups/orders');

@@ -54,8 +54,8 @@ const producerOf = async (name: string) => `w-${(await groupOf(name)).syncSets.a
 async function serversOf(t: TestContext, name: string, ofMaster: readonly string[] = []) {
   const master = await serverFor(t, { config: [...CONFIG, ...ofMaster] });
   const slave = await serverFor(t, { config: CONFIG });
-  const replicas = `--replica ${master.address}@idc-a --replica ${slave.address}@idc-b`;
-  return { master, slave, add: `group add ${name} ${replicas} --on-shortage degrade --detection-ms 5000` };
+  const replicas = `--server ${master.address}@idc-a --server ${slave.address}@idc-b`;
+  return { master, slave, add: `group add ${name} ${replicas} --on-shortage degrade --detection 5s` };
 }
 
 async function managed(t: TestContext, name: string) {
@@ -107,7 +107,7 @@ describe('a changed password', { concurrency: true }, () => {
       JSON.stringify((await tier.call('GET', '/v1/alerts')).body).includes('gatewayLockedOut');
     await eventually('the gateway sends', sends);
 
-    await printed('password change gated --from-env NEW --keep-old 0');
+    await printed('group password change gated --from-env NEW --keep-old 0');
     writeFileSync(file, '{ "password": ');
     const producer = await producerOf('gated');
     await eventually(
@@ -130,8 +130,8 @@ describe('a changed password', { concurrency: true }, () => {
 
   it('is valid beside the old one, then alone, also on a master that restarts', async (t) => {
     const { master, slave } = await managed(t, 'both');
-    const said = await printed('password change both --from-env NEW');
-    assert.match(await printed('password list both'), /^default +2 .*Z +- +both-1$/m);
+    const said = await printed('group password change both --from-env NEW');
+    assert.match(await printed('group password list both'), /^default +2 .*Z +- +both-1$/m);
     assert.match(
       said,
       /both-1: in memory, .*pollux group switchover both.*\n {2}both-2: in memory and in its file/,
@@ -143,7 +143,7 @@ describe('a changed password', { concurrency: true }, () => {
       [false, true],
     );
 
-    await printed('password finish both');
+    await printed('group password finish both');
     assert.deepEqual(await valid(master, await producerOf('both')), [NEW]);
     await restartMaster('both', master);
     for (const server of [master, slave]) assert.deepEqual(await valid(server), [NEW]);
@@ -151,7 +151,7 @@ describe('a changed password', { concurrency: true }, () => {
     await eventually('the old master has it in its file', () => master.fileText().includes(NEW_HASH));
 
     const backup = join(tier.directory, 'backup');
-    await printed(`backup ${backup}`);
+    await printed(`tier backup ${backup}`);
     const state = readFileSync(backup, 'utf8');
     assert.match(state, /formerPasswords/);
     const kept = [state, said, ...tier.nodes.map(({ logFile }) => readFileSync(logFile, 'utf8'))].join();
@@ -161,7 +161,7 @@ describe('a changed password', { concurrency: true }, () => {
   it('outlives a release, although the nodes are configured with the old one', async (t) => {
     const { master, slave } = await managed(t, 'released');
     for (const user of ['default', 'admin'])
-      await printed(`password change released --user ${user} --from-env NEW --keep-old 0`);
+      await printed(`group password change released --user ${user} --from-env NEW --keep-old 0`);
     await printed('group release released');
     for (const server of [master, slave]) {
       await eventually('its file is given back', () => !server.fileText().includes('pollux-keeper'));
@@ -200,8 +200,8 @@ it('a user of the master alone refuses the group, or is carried over', async (t)
   await eventually('the user is back', async () => (await callAs(slave, shop, 'GET log')) === null);
   await assert.rejects(callAs(slave, shop, 'GET other'), /NOPERM/);
 
-  const unknown = await pollux('password change carried --user nobody --from-env NEW');
+  const unknown = await pollux('group password change carried --user nobody --from-env NEW');
   assert.match(unknown.stderr, /no such user.*\n.*\n {2}expected: admin, default, shop/);
-  const mistaken = await pollux(`password change carried ${OLD} --from-env NEW`);
+  const mistaken = await pollux(`group password change carried ${OLD} --from-env NEW`);
   assert.match(mistaken.stderr, /Argument 2 is no group/);
 });

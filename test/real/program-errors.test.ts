@@ -17,7 +17,7 @@ test('a script that the new master lacks pauses an evacuation, and loading it en
   t.after(() => ground.close());
   const { tier } = ground;
   const evacuate = () =>
-    runPollux(['evacuate', 'idc-a'], { POLLUX_NODES: tier.urls.join(','), POLLUX_TOKEN: tier.token });
+    runPollux(['idc', 'evacuate', 'idc-a'], { POLLUX_NODES: tier.urls.join(','), POLLUX_TOKEN: tier.token });
   const alert = async () =>
     (await ground.group('orders')).alerts.find(({ cause }) => cause === 'errorsAfterMove');
 

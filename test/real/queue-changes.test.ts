@@ -206,7 +206,7 @@ test(
     await pause(2_500);
     const draining = pollux('group drain east --to west');
     await shows('mail', /billing has dead letters on a broker group that the topic leaves/);
-    await pollux('dead-letters drop mail billing --all');
+    await pollux('topic dead-letters drop mail billing --all');
     assert.match(await draining, /topic mail has the queues west=2/);
     assert.doesNotMatch(await pollux('topic list'), /east=/);
     await idle.send('mail', { id: 'late', body: 'x' });

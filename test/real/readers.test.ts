@@ -92,10 +92,8 @@ const admitsExporter = async (server: RedisServer) => (await asExporter(server, 
 test('the plan names every reader, and an outside replica goes on receiving', async () => {
   const client = members[0].client();
   await Promise.all([client.slowlog('LEN'), client.save()]);
-  const add = ['group', 'add', 'orders', '--on-shortage', 'degrade', '--detection-ms', '5000'];
-  add.push(
-    ...members.flatMap(({ address }, at) => ['--replica', `${address}@${at < 2 ? 'idc-a' : 'idc-b'}`]),
-  );
+  const add = ['group', 'add', 'orders', '--on-shortage', 'degrade', '--detection', '5s'];
+  add.push(...members.flatMap(({ address }, at) => ['--server', `${address}@${at < 2 ? 'idc-a' : 'idc-b'}`]));
   const plan = await pollux(...add, '--plan');
   const named = [...plan.matchAll(/The replica (\S+) replicates/g)].map(([, address]) => address);
   assert.deepEqual(named, [reports.address, locked.address]);
@@ -106,8 +104,8 @@ test('the plan names every reader, and an outside replica goes on receiving', as
 });
 
 test('a backup reads from slaves only; an exporter reads all servers, but no password', async () => {
-  await pollux('reader', 'add', 'orders', 'backup', '--stream', '--out', fileOf('backup'));
-  await pollux('reader', 'add', 'orders', 'metrics', '--exporter', '--out', fileOf('metrics'));
+  await pollux('group', 'reader', 'add', 'orders', 'backup', '--stream', '--out', fileOf('backup'));
+  await pollux('group', 'reader', 'add', 'orders', 'metrics', '--exporter', '--out', fileOf('metrics'));
   for (const server of members) await eventually('the exporter logs in', () => admitsExporter(server));
   await eventually('a backup is taken', () => backUp(members[1]));
   assert.match(readFileSync(fileOf('backup.rdb'), 'latin1'), /serial/);
@@ -122,7 +120,7 @@ test('a replica that asks for a password has an alert, whose command ends the tr
   const cutOff = async () =>
     (await group()).alerts.find(({ message }) => message.includes(locked.address))?.message ?? null;
   const [, command = ''] = /login there: pollux (.*) FILE/.exec(await eventually('an alert', cutOff)) ?? [];
-  assert.match(await pollux('reader', 'list', 'orders'), /cannot be pointed to a slave/);
+  assert.match(await pollux('group', 'reader', 'list', 'orders'), /cannot be pointed to a slave/);
   const printed = await pollux(...command.split(' '), fileOf('locked'));
   const [, rules = ''] = /ACL (SETUSER .*)/.exec(printed) ?? [];
   await locked.client(LOCK).call('ACL', ...rules.replace('PASSWORD', passwordOf('locked')).split(' '));
@@ -151,7 +149,7 @@ test('readers go on through a failover and restarts, and never count for WAIT', 
 });
 
 test('neither the state nor a log holds a password or its hash', async () => {
-  await pollux('backup', fileOf('state'));
+  await pollux('tier', 'backup', fileOf('state'));
   const texts = [fileOf('state'), ...tier.nodes.map(({ logFile }) => logFile)].map((file) =>
     readFileSync(file, 'latin1'),
   );
@@ -162,7 +160,7 @@ test('neither the state nor a log holds a password or its hash', async () => {
 });
 
 test('a removed reader loses its user; a release gives a replica its former login back', async () => {
-  await pollux('reader', 'remove', 'orders', 'metrics');
+  await pollux('group', 'reader', 'remove', 'orders', 'metrics');
   for (const server of members)
     await eventually('the user is gone', async () => !(await admitsExporter(server)));
   await pollux('group', 'release', 'orders');

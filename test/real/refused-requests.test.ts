@@ -119,30 +119,35 @@ type Line = {
 };
 
 const LINES: readonly Line[] = [
-  { what: 'unknown topic', line: () => ['route', 'nope'], exit: 1, code: 'unknownTopic' },
-  { what: 'unknown IDC', line: () => ['route', TOPIC, '--idc', 'nope'], exit: 1, code: 'unknownSite' },
+  { what: 'unknown topic', line: () => ['topic', 'route', 'nope'], exit: 1, code: 'unknownTopic' },
+  {
+    what: 'unknown IDC',
+    line: () => ['topic', 'route', TOPIC, '--idc', 'nope'],
+    exit: 1,
+    code: 'unknownSite',
+  },
   { what: 'unknown group', line: () => ['group', 'show', 'nope'], exit: 1, code: 'unknownGroup' },
   {
     what: 'replica of another group',
-    line: () => ['group', 'add', 'other', '--replica', `${address(0)}@idc-a`],
+    line: () => ['group', 'add', 'other', '--server', `${address(0)}@idc-a`],
     exit: 1,
     code: 'replicaInOtherGroup',
   },
   {
     what: 'unknown IDC of a replica',
-    line: () => ['group', 'add', 'other', '--replica', `${NOBODY}@idc-z`, '--plan'],
+    line: () => ['group', 'add', 'other', '--server', `${NOBODY}@idc-z`, '--plan'],
     exit: 1,
     code: 'unknownSite',
   },
   {
     what: 'no server there',
-    line: () => ['group', 'add', 'other', '--replica', `${NOBODY}@idc-a`],
+    line: () => ['group', 'add', 'other', '--server', `${NOBODY}@idc-a`],
     exit: 1,
     code: 'brokerUnreachable',
   },
   {
     what: 'replica that is no replica',
-    line: () => ['group', 'add', 'other', '--replica', 'idc-a'],
+    line: () => ['group', 'add', 'other', '--server', 'idc-a'],
     exit: 2,
     code: 'usage',
   },
@@ -154,11 +159,11 @@ const LINES: readonly Line[] = [
   },
   {
     what: 'stop of an unknown group',
-    line: () => ['stop-automatic', '--group', 'nope'],
+    line: () => ['automation', 'pause', '--group', 'nope'],
     exit: 1,
     code: 'unknownGroup',
   },
-  { what: 'stop of nothing', line: () => ['stop-automatic'], exit: 2, code: 'usage' },
+  { what: 'stop of nothing', line: () => ['automation', 'pause'], exit: 2, code: 'usage' },
   { what: 'option with a typo', line: () => ['status', '--jsn'], exit: 2, code: 'usage' },
   {
     what: 'no token',

@@ -134,7 +134,7 @@ async function givesEverythingBack(t: TestContext): Promise<void> {
   await beginSwitchover(tier, 'hardened', 'hardened-3');
   await whole('hardened', 2);
   const backup = join(tier.directory, 'hardened.backup');
-  await pollux('backup', backup);
+  await pollux('tier', 'backup', backup);
   const plan = await pollux('group', 'release', 'hardened', '--plan');
   assert.match(plan, /user copier gets its commands back: .*\+psync/);
   assert.doesNotMatch(plan + readFileSync(backup, 'latin1'), /password-of-the/);

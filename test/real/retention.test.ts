@@ -55,13 +55,13 @@ it('counts the backlog right at a new master, and leaves no user at the old one'
   await fill(master, QUEUE, 1_000);
   await master.xreadgroup('GROUP', 'billing', 'one', 'COUNT', 400, 'STREAMS', QUEUE, '>');
   await master.xack(QUEUE, 'billing', ...Array.from({ length: 390 }, (_, at) => `${at + 1}-0`));
-  assert.match(await pollux('backlog'), /billing +600 +10 /);
+  assert.match(await pollux('topic retention'), /billing +600 +10 /);
   assert.ok(await hasUser(1));
-  await pollux('switchover orders-a --to orders-a-2');
+  await pollux('group switchover orders-a --to orders-a-2');
   master = server(2).client();
-  assert.match(await pollux(`backlog ${TOPIC} --consumer-group billing`, 0, ''), /billing +600 +10 /);
+  assert.match(await pollux(`topic retention ${TOPIC} --consumer-group billing`, 0, ''), /billing +600 +10 /);
   assert.equal(await hasUser(1), false);
-  assert.match(await pollux('backlog nowhere', 1), /unknownTopic/);
+  assert.match(await pollux('topic retention nowhere', 1), /unknownTopic/);
 });
 
 it('does not forget a group whose consumer runs', async () => {
@@ -96,7 +96,7 @@ it('does not forget a group whose consumer runs', async () => {
   await pollux('topic add spare --queues orders-a=1');
   await eventually('the refusal', async () => {
     await report(false);
-    assert.match(await pollux('backlog forget spare old', 1), /its member old-1 runs/);
+    assert.match(await pollux('topic retention forget spare old', 1), /its member old-1 runs/);
   });
   await report(true);
   await pollux('topic remove spare');
@@ -117,17 +117,17 @@ it('lists, shows, drops and resends the dead letters that pile up', async () => 
   );
   const line = await commandIn('deadLettersPileUp');
   assert.match(await pollux(line, 1, ''), /unauthorized/);
-  assert.match(await pollux('dead-letters list'), /billing +orders-a +251/);
+  assert.match(await pollux('topic dead-letters list'), /billing +orders-a +251/);
   const first = await pollux(`${line} --limit 2`);
   assert.match(first, /16 +m1 +no\\u001b\[2J\\ngood\n2 of 251/);
   assert.match(await pollux(first.replace(/.*more: pollux /s, '').trim()), /^ID.*\norders-a:3-0/);
   const of = `${TOPIC} billing`;
-  assert.match(await pollux(`dead-letters show ${of} orders-a:1-0`), /hexadecimal\s+ff 1b\n/);
-  assert.match(await pollux(`dead-letters show ${of} orders-a:2-0`), /grüß\\u001b/);
-  assert.match(await pollux(`dead-letters show ${of} m1`, 1), /the id of a dead letter/);
-  await pollux(`dead-letters drop ${of}`, 2);
-  assert.equal(await pollux(`dead-letters drop ${of} orders-a:1-0`), 'dropped 1 dead letter\n');
-  assert.equal(await pollux(`dead-letters resend ${of} --all`), 'resent 250 dead letters\n');
+  assert.match(await pollux(`topic dead-letters show ${of} orders-a:1-0`), /hexadecimal\s+ff 1b\n/);
+  assert.match(await pollux(`topic dead-letters show ${of} orders-a:2-0`), /grüß\\u001b/);
+  assert.match(await pollux(`topic dead-letters show ${of} m1`, 1), /the id of a dead letter/);
+  await pollux(`topic dead-letters drop ${of}`, 2);
+  assert.equal(await pollux(`topic dead-letters drop ${of} orders-a:1-0`), 'dropped 1 dead letter\n');
+  assert.equal(await pollux(`topic dead-letters resend ${of} --all`), 'resent 250 dead letters\n');
   assert.equal(await master.xlen(QUEUE), 860);
   await eventually('the alert ends', async () => (await alertOf('deadLettersPileUp')) === null);
 });
@@ -137,9 +137,9 @@ it('shows what a removed topic leaves unread, until the command of the alert tak
   const line = await commandIn('undeclaredStreams');
   await eventually('the alerts end with the topic', async () => (await alertOf('retentionHeld')) === null);
   await eventually('the backlog', async () =>
-    assert.match(await pollux(`backlog ${TOPIC}`), /billing +850 +10 .*not declared \(0\)/s),
+    assert.match(await pollux(`topic retention ${TOPIC}`), /billing +850 +10 .*not declared \(0\)/s),
   );
-  assert.match(await pollux('backlog nowhere', 1), /unknownTopic/);
+  assert.match(await pollux('topic retention nowhere', 1), /unknownTopic/);
   await pollux(line);
   await eventually('the alert ends', async () => (await alertOf('undeclaredStreams')) === null);
   await eventually('the leader has looked at the topic', () => alertOf('retentionHeld'));
@@ -149,7 +149,7 @@ it('counts what FLUSHALL takes, apart from retention', async () => {
   await master.flushall();
   assert.match(await eventually('the alert', () => alertOf('messagesVanished')), /with 860 messages/);
   await eventually('the backlog', async () =>
-    assert.match(await pollux('backlog'), /orders-a +0 +0 \w+ +0\b.*860 messages of \w+ vanished/s),
+    assert.match(await pollux('topic retention'), /orders-a +0 +0 \w+ +0\b.*860 messages of \w+ vanished/s),
   );
 });
 

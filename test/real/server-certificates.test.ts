@@ -52,7 +52,7 @@ test('an expiring certificate raises an alert and fails the doctor, until its fi
   writeFileSync(join(directory, 'ca.crt'), authority.certificate);
   writeFileSync(join(directory, 'REDIS_PASSWORD'), PASSWORD, { mode: 0o600 });
   await writeCertificate(SHORT_DAYS);
-  const servers = `--replica ${await startPod(t, directory)}@idc-a --replica ${await startPod(t, directory)}@idc-b`;
+  const servers = `--server ${await startPod(t, directory)}@idc-a --server ${await startPod(t, directory)}@idc-b`;
   const tier = await startTier();
   t.after(() => tier.close());
   const pollux = (line: string) =>

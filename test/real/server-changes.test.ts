@@ -81,7 +81,7 @@ test('a drained slave loses its clients, stops without a refused write, and join
   const reading = server(2).client({ retryStrategy: () => null });
   await reading.ping();
   const refused = await refusedDuring(t, async () => {
-    assert.match(await pollux('replica drain orders orders-2'), /orders-2 is drained/);
+    assert.match(await pollux('server drain orders orders-2'), /orders-2 is drained/);
     await eventually('its client is sent away', () => reading.status === 'end');
     await server(2).kill();
   });
@@ -92,7 +92,7 @@ test('a drained slave loses its clients, stops without a refused write, and join
 
 test('a dead machine is replaced by one command; the new server is like the master, also after a restart', async (t) => {
   const { address } = await newServer();
-  const line = `replica replace orders orders-3 ${address}@idc-b`;
+  const line = `server replace orders orders-3 ${address}@idc-b`;
   assert.match(await pollux(line, 1), /shop.*--align-settings/);
   await refusedDuring(t, async () => {
     await server(3).kill();
@@ -118,19 +118,19 @@ test('a dead machine is replaced by one command; the new server is like the mast
 test('a removed server that returns is given back on request, and takes no write', async () => {
   await server(3).start();
   assert.match(await pollux('group show orders'), /orders-3 .* away .*pollux server remove orders orders-3/);
-  await pollux('replica remove orders orders-3');
+  await pollux('server remove orders orders-3');
   assert.doesNotMatch(server(3).fileText(), /user pollux/);
   await assert.rejects(server(3).client().set('stray', '1'), /READONLY/);
 });
 
 test('a server with other data is refused; attached by hand it is added, and removed as it was found', async (t) => {
   const added = await newServer(...LIKE_THE_MASTER, 'repl-backlog-ttl 77');
-  const line = `replica add orders ${added.address}@idc-a`;
+  const line = `server add orders ${added.address}@idc-a`;
   await added.client().set('other', '1');
   assert.match(await pollux(line, 1), /holdsOtherData/);
   await added.client().replicaof('127.0.0.1', server(1).port);
   await refusedDuring(t, () => pollux(line).then(whole));
-  assert.equal(await refusedDuring(t, () => pollux('replica remove orders orders-5')), 0);
+  assert.equal(await refusedDuring(t, () => pollux('server remove orders orders-5')), 0);
   const client = added.client();
   assert.deepEqual(await client.config('GET', 'repl-backlog-ttl'), ['repl-backlog-ttl', '77']);
   assert.equal(await client.exists('plain'), 1);
@@ -157,23 +157,23 @@ async function needsIdcWhileOthersAreFrozen(): Promise<void> {
 
 test('a group that blocks on shortage keeps the slave and the IDC that it needs, and says so', async () => {
   await pollux('group set orders --on-shortage block');
-  assert.match(await pollux('replica drain orders orders-4', 1), /cross-idc cannot be met without orders-4/);
+  assert.match(await pollux('server drain orders orders-4', 1), /cross-idc cannot be met without orders-4/);
   assert.match(
-    await pollux('evacuate idc-b'),
+    await pollux('idc evacuate idc-b'),
     /idc-b is NOT drained.*\n.*without orders-4.*--on-shortage degrade/,
   );
   assert.ok(isWhole(await ground.group(GROUP)));
   await pollux('group set orders --on-shortage degrade');
-  assert.match(await pollux('evacuate idc-b'), /idc-b is drained, and can be switched off/);
+  assert.match(await pollux('idc evacuate idc-b'), /idc-b is drained, and can be switched off/);
   assert.notEqual((await ground.tier.leader()).site, 'idc-b');
   await needsIdcWhileOthersAreFrozen();
-  await pollux('return idc-b');
+  await pollux('idc return idc-b');
   await whole();
 });
 
 test('nothing that was acknowledged is missing on the new server', async () => {
   await load.stop();
-  await pollux('switchover orders --to orders-4');
+  await pollux('group switchover orders --to orders-4');
   const kept = await readBack({
     ...ground,
     groups: [{ name: GROUP, servers: [{ id: 'orders-4', site: 'idc-b', redis: server(4) }] }],

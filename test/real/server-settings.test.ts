@@ -78,7 +78,7 @@ async function groupOn(
     far,
     until,
     whole,
-    replicaOptions: replicas.map(({ site, endpoints }) => `--replica ${endpoints.client}@${site}`).join(' '),
+    replicaOptions: replicas.map(({ site, endpoints }) => `--server ${endpoints.client}@${site}`).join(' '),
     order: (action: string, body: object) =>
       eventually(`${action} is answered`, async () => {
         const answer = await post(`/${name}/${action}`, body);
@@ -145,7 +145,7 @@ describe('settings of servers', { concurrency: 3 }, () => {
   test('what would lose data is refused, or carried into memory and files', async (t) => {
     const model = ['maxmemory 64mb', 'notify-keyspace-events Ex'];
     const { near, far, replicaOptions } = await groupOn(t, 'small', [model, SMALL, ['appendonly yes']]);
-    const line = `group add small ${replicaOptions} --detection-ms 5000`;
+    const line = `group add small ${replicaOptions} --detection 5s`;
     assert.match(await pollux(line, 1), /small-2: maxmemory is 2097152 here.*--align-settings/);
     assert.match(await pollux(`${line} --align-settings --plan`), /align: notify-keyspace-events/);
     assert.equal(await settingOf(near, 'maxmemory'), '2097152');
@@ -241,7 +241,7 @@ describe('settings of servers', { concurrency: 3 }, () => {
       );
     await shows(far, near);
     await asOwner(near).config('SET', 'replica-announced', 'yes');
-    await pollux('group align shy --replica shy-3 --set replica-announced=no --set replica-priority=5');
+    await pollux('group align shy --server shy-3 --set replica-announced=no --set replica-priority=5');
     await shows(near, far);
     assert.match(far.fileText(), /^replica-priority 5$/m);
     assert.match(await pollux('group show shy'), /shy-3 .*not announced.*replica-priority 5/);

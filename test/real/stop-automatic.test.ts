@@ -51,8 +51,8 @@ for (const scope of ['group', 'idc', 'all'] as const) {
   test(`stopped for ${scope}: a dead master is not replaced until that is lifted`, async () => {
     const dead = await master();
     const scopeOption = { group: ['--group', GROUP], idc: ['--idc', dead.site], all: ['--all'] }[scope];
-    await pollux('stop-automatic', ...scopeOption, '--reason', 'maintenance');
-    assert.match(await pollux('stop-automatic', '--list'), /maintenance/);
+    await pollux('automation', 'pause', ...scopeOption, '--reason', 'maintenance');
+    assert.match(await pollux('automation', 'list'), /maintenance/);
     assert.equal((await ground.group(GROUP)).automaticStopped, true);
     const { epoch } = await ground.group(GROUP);
 
@@ -73,7 +73,7 @@ for (const scope of ['group', 'idc', 'all'] as const) {
     assert.equal(held.epoch, epoch);
     assert.equal(held.phase.kind, 'active');
 
-    await pollux('stop-automatic', ...scopeOption, '--resume');
+    await pollux('automation', 'resume', ...scopeOption);
     await eventually('a new epoch is active', async () => {
       const group = await ground.group(GROUP);
       return group.phase.kind === 'active' && group.epoch === epoch + 1;

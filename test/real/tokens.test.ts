@@ -23,7 +23,7 @@ async function printed(line: readonly string[], token?: string): Promise<string>
 
 async function made(how: 'add' | 'rotate', name: string, token?: string): Promise<string> {
   const file = join(tier.directory, `${name}.${how}`);
-  await printed(['token', how, name, '--out', file], token);
+  await printed(['tier', 'token', how, name, '--out', file], token);
   return readFileSync(file, 'utf8').trim();
 }
 
@@ -72,9 +72,9 @@ test('a token is added, rotated and revoked at once on every node, open connecti
   assert.deepEqual(await statuses(first), [401, 401, 401]);
   unfinished.end(JSON.stringify({ key: 'late', value: '' }));
   assert.equal((await answered)[0].resume().statusCode, 401);
-  assert.match(await printed(['token', 'list'], second), /^NAME .*\nadmin-.* no\nann .* yes\n$/);
+  assert.match(await printed(['tier', 'token', 'list'], second), /^NAME .*\nadmin-.* no\nann .* yes\n$/);
 
-  await printed(['token', 'revoke', 'ann']);
+  await printed(['tier', 'token', 'revoke', 'ann']);
   assert.deepEqual(await statuses(second), [401, 401, 401]);
   const changes = await printed(['history', 'changes']);
   assert.match(changes, /tokenRevoked .* admin-\S+ +ann\n.*tokenRotated .* ann +ann\n.*tokenAdded .* ann\n/);
@@ -88,12 +88,12 @@ test('no token revokes itself, and of two that revoke each other one stays', asy
   const bob = await made('add', 'bob');
   const eve = await made('add', 'eve');
   assert.match(
-    (await pollux(['token', 'revoke', 'bob'], bob)).stderr,
+    (await pollux(['tier', 'token', 'revoke', 'bob'], bob)).stderr,
     /ownToken: .*pollux tier token rotate/,
   );
   const both = await Promise.all([
-    pollux(['token', 'revoke', 'eve'], bob),
-    pollux(['token', 'revoke', 'bob'], eve),
+    pollux(['tier', 'token', 'revoke', 'eve'], bob),
+    pollux(['tier', 'token', 'revoke', 'bob'], eve),
   ]);
   assert.deepEqual(both.map(({ exit }) => exit).sort(), [0, 1]);
 });
@@ -103,9 +103,9 @@ test('a node that missed a revocation takes no token, and then says that its con
   const leader = await tier.leader();
   const behind = tier.nodes.find((node) => node !== leader) ?? assert.fail();
   const others = tier.nodes.filter((node) => node !== behind);
-  const [name = ''] = /admin-\S+/.exec(await printed(['token', 'list'])) ?? [];
+  const [name = ''] = /admin-\S+/.exec(await printed(['tier', 'token', 'list'])) ?? [];
   await behind.stop();
-  await printed(['token', 'revoke', name, '--node', leader.httpUrl], spare);
+  await printed(['tier', 'token', 'revoke', name, '--node', leader.httpUrl], spare);
   for (const node of others) node.signal('SIGSTOP');
   await behind.start();
   await eventually('it has replayed its log', async () => {

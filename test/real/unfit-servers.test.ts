@@ -227,9 +227,9 @@ test('a plan prints findings, changes and what the layout survives, and changes 
     'group',
     'add',
     'orders',
-    '--replica',
+    '--server',
     `${fit.address}@idc-a`,
-    '--replica',
+    '--server',
     `${slave.address}@idc-b`,
     '--plan',
   ];

@@ -155,13 +155,13 @@ describe('after a restart of all servers', { concurrency: true }, () => {
       'least',
       /least-2 \(not in the last sync set\) holds 50 keys.*least-3 \(in the last sync set\) holds 100 keys.*Bring least-1 back/,
     );
-    const plan = await pollux('failover', 'least', '--unsafe', '--plan');
+    const plan = await pollux('group', 'failover', 'least', '--unsafe', '--plan');
     assert.match(
       plan.stdout,
       /least-3 +idc-b +in the last sync set +yes +0 +100 +\d+.*new master: +least-3/s,
     );
     assert.equal((await shown('least')).epoch, 1);
-    const forced = await pollux('failover', 'least', '--unsafe', '--reason', 'power cut');
+    const forced = await pollux('group', 'failover', 'least', '--unsafe', '--reason', 'power cut');
     assert.equal(forced.code, 0, forced.stderr);
     assert.match(forced.stdout, /least-3 at offset 0; retained: least-1, least-2/);
     await hold([member], 2 * WRITES);
@@ -175,20 +175,20 @@ test('the only copy outlives a wrong choice and a restart of the nodes, and can 
   rmSync(join(wiped.directory, 'appendonlydir'), { recursive: true });
   await wiped.start();
   await alerted('wrong', /wrong-2 is empty, and wrong-1 or wrong-3 may hold the data/);
-  assert.match((await pollux('failover', 'wrong', '--unsafe')).stderr, /unprovable: .*--to SERVER/);
-  assert.equal((await pollux('failover', 'wrong', '--unsafe', '--to', 'wrong-2')).code, 0);
+  assert.match((await pollux('group', 'failover', 'wrong', '--unsafe')).stderr, /unprovable: .*--to SERVER/);
+  assert.equal((await pollux('group', 'failover', 'wrong', '--unsafe', '--to', 'wrong-2')).code, 0);
   await Promise.all(tier.nodes.map((node) => node.stop()));
   await Promise.all([...tier.nodes.map((node) => node.start()), startAll([master, member])]);
   await alerted(
     'wrong',
     /wrong-1 .* is retained.*holds 50 keys.*--on-shortage degrade.*server resync wrong wrong-1/,
   );
-  assert.match((await pollux('replica', 'release', 'wrong', 'wrong-2')).stderr, /is not retained/);
-  assert.equal((await pollux('replica', 'release', 'wrong', 'wrong-3')).code, 0);
+  assert.match((await pollux('server', 'resync', 'wrong', 'wrong-2')).stderr, /is not retained/);
+  assert.equal((await pollux('server', 'resync', 'wrong', 'wrong-3')).code, 0);
   await hold([member], 0);
   assert.equal(await master.client().dbsize(), WRITES);
 
-  const undone = await pollux('failover', 'wrong', '--unsafe', '--to', 'wrong-1');
+  const undone = await pollux('group', 'failover', 'wrong', '--unsafe', '--to', 'wrong-1');
   assert.equal(undone.code, 0, undone.stderr);
   await hold(servers, WRITES);
   await eventually('no alert is left', async () => (await shown('wrong')).alerts.length === 0);

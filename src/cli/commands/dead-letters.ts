@@ -100,7 +100,7 @@ const show: Subcommand = (register) =>
   register(
     ofSubscription('show', 'show a dead letter with its failure reason and its body').argument(
       '<id>',
-      "the id of the dead letter, as 'dead-letters list' shows it",
+      "the id of the dead letter, as 'topic dead-letters list' shows it",
     ),
     async ({ ask, cluster, paint }, { positionals: [topic, consumerGroup, id] }) => {
       const letter = await ask(`reading ${id}`, 'deadLetterGet', {
@@ -178,7 +178,7 @@ const settling =
   (register) =>
     register(
       ofSubscription(name, description)
-        .argument('[id...]', "the ids of the dead letters, as 'dead-letters list' shows them")
+        .argument('[id...]', "the ids of the dead letters, as 'topic dead-letters list' shows them")
         .option('--all', 'select all dead letters of this consumer group on this topic'),
       async (invocation, { positionals: [topic, consumerGroup, ids], options: { all = false } }) => {
         const hasIds = ids.length > 0;

@@ -1,4 +1,4 @@
-/** `pollux topic allocation`, word for word. */
+/** `pollux topic plan-allocation`, word for word. */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
@@ -8,47 +8,7 @@ import type { AllocationPlanAnswer } from '../../../src/contract/allocation-plan
 import { json } from '../../sdk/fake-node.ts';
 import { lines, runAgainst } from '../run-against.ts';
 
-describe('allocation', () => {
-  test('pollux topic allocation prints runs of queues, a member a line', async () => {
-    const queue = (group: string, number: number) => ({ group, queue: number, idc: 'idc-a' });
-    const answer = {
-      topic: 'orders',
-      cluster: 'default',
-      consumerGroup: null,
-      revision: { incarnation: 'tier-1', index: 1 },
-      stale: false,
-      assignments: [
-        {
-          member: 'm1',
-          idc: 'idc-a',
-          queues: [0, 1, 2, 10].map((number) => queue('orders-a', number)).concat(queue('orders-b', 3)),
-        },
-        { member: 'm2', idc: null, queues: [] },
-      ],
-      unowned: [],
-    };
-    const said = await runAgainst(
-      () => json(answer),
-      ['allocation', 'orders', '--member', 'm1@idc-a', '--member', 'm2'],
-    );
-    assert.equal(said.exit, 0, said.stderr);
-    assert.deepEqual(JSON.parse(said.requests[0]?.body ?? '').members, [
-      { member: 'm1', idc: 'idc-a' },
-      { member: 'm2', idc: null },
-    ]);
-    assert.equal(
-      said.stdout,
-      lines(
-        'MEMBER  IDC    COUNT  QUEUES',
-        'm1      idc-a  5      orders-a: 0-2 10; orders-b: 3',
-        'm2      -      0      -',
-      ),
-    );
-  });
-});
-
-/** `pollux topic plan-allocation`, word for word. */
-describe('plan allocation', () => {
+describe('topic plan-allocation', () => {
   const queues = (set: string, ...numbers: readonly number[]) => numbers.map((queue) => ({ set, queue }));
 
   const plan: AllocationPlanAnswer = {
@@ -97,7 +57,7 @@ describe('plan allocation', () => {
   test('pollux topic plan-allocation shows shares, orphans and double owners, and exits 1 where there are any', async () => {
     const said = await runAgainst(
       () => json(plan),
-      ['plan', 'allocation', 'TopicA', '--consumers', '10.0.0.1@7#1@idc-a:zone,c2@idc-b,c3@'],
+      ['topic', 'plan-allocation', 'TopicA', '--consumers', '10.0.0.1@7#1@idc-a:zone,c2@idc-b,c3@'],
     );
     assert.equal(said.exit, 1);
     assert.deepEqual(JSON.parse(said.requests[0]?.body ?? ''), {
@@ -143,7 +103,7 @@ describe('plan allocation', () => {
       const said = await runAgainst(
         () => json({ ...plan, sound: true, orphans: [], doubleOwned: [] }),
         [
-          ...['plan', 'allocation', 'TopicA', '--consumers', file, '--strategy', 'MACHINE_ROOM_NEARBY'],
+          ...['topic', 'plan-allocation', 'TopicA', '--consumers', file, '--strategy', 'MACHINE_ROOM_NEARBY'],
           ...['--near', 'prefer', '--zone-mode', '--broker-idc', 'a=b=idc-a', '--consumer-idc', 'idc-a'],
         ],
       );
@@ -171,13 +131,12 @@ describe('plan allocation', () => {
       ['--consumers', 'c1@idc a'],
       ['--strategy', 'CONSISTENT_HASH'],
       ['--broker-idc', 'a'],
-      ['--room', 'a'],
     ] as const) {
       const consumers = option === '--consumers' ? value : 'c1@idc-a';
       const rest = option === '--consumers' ? [] : [option, value];
       const said = await runAgainst(
         () => json(plan),
-        ['plan', 'allocation', 'TopicA', '--consumers', consumers, ...rest],
+        ['topic', 'plan-allocation', 'TopicA', '--consumers', consumers, ...rest],
       );
       assert.deepEqual([said.exit, said.requests.length], [2, 0], value);
     }

@@ -236,17 +236,7 @@ test('pollux broker-set election shows one with evidence, candidates and steps',
 test('pollux broker-set set sends what is named, and wants something named', async () => {
   const said = await runAgainst(
     () => json({ kind: 'committed', index: 7 }),
-    [
-      'broker-set',
-      'set',
-      'broker-a',
-      '--policy',
-      'all',
-      '--on-shortage',
-      'degrade',
-      '--detection-ms',
-      '2000',
-    ],
+    ['broker-set', 'set', 'broker-a', '--policy', 'all', '--on-shortage', 'degrade', '--detection', '2s'],
   );
   assert.equal(
     said.stdout,

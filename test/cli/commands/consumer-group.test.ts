@@ -72,7 +72,7 @@ test('only a pause of all members makes a group paused, and resume shows what st
   );
   assert.equal(await isPaused(), false);
   answers['/v1/clients'] = clientsOf(memberOf('m1', { isDrained: false, runningHandlers: 1 }));
-  assert.match(await run('consumer-group pause billing --wait-seconds 1', 4), /the time is over: 1 handler/);
+  assert.match(await run('consumer-group pause billing --max-wait 1s', 4), /the time is over: 1 handler/);
   assert.equal(await isPaused(), true);
   assert.match(await run('consumer-group resume billing'), /STILL PAUSED.*members in idc-a.*work/s);
   assert.equal(
@@ -161,8 +161,11 @@ test('an upgrade announces trimming, and can be finished without losing old mess
   };
   assert.deepEqual(node.submitted.at(-1), { type: 'propose', command: asReleased });
   assert.doesNotMatch(await run('topic show orders'), /trimmed/);
-  assert.match(await run('upgrade'), /are trimmed when they are 10 minutes old.*--keep-acknowledged forever/);
-  await run('upgrade finish --keep-acknowledged 30d');
+  assert.match(
+    await run('tier upgrade'),
+    /are trimmed when they are 10 minutes old.*--keep-acknowledged forever/,
+  );
+  await run('tier upgrade finish --keep-acknowledged 30d');
   assert.match(await run('topic show orders'), /trimmed when they are 30 d old/);
   assert.equal(node.store.refusesUndeclared, false);
 });
@@ -178,10 +181,10 @@ test('a restore brings settings, pauses and the policy back', async (t) => {
   for (const line of ['add audit', 'add billing --topic orders', 'pause billing --member m1'])
     await run(`consumer-group ${line}`);
   const before = await pages();
-  await run(`backup ${directory}/night`);
+  await run(`tier backup ${directory}/night`);
   for (const line of ['remove billing', 'set audit --max-attempts 2', 'undeclared refuse'])
     await run(`consumer-group ${line}`);
   await run('topic set orders --max-age 1d');
-  await run(`restore ${directory}/night --overwrite --apply`);
+  await run(`tier restore ${directory}/night --overwrite --apply`);
   assert.equal(await pages(), before);
 });

@@ -86,7 +86,7 @@ describe('drill rotation', () => {
       (await runAgainst(inTurn(started, json(report)), ['drill', 'rotation', ...more])).exit;
     assert.equal(await exitOf(sampleReport({ state: 'aborted' })), 1);
     assert.equal(await exitOf(sampleReport({ totals: { ...sampleReport().totals, lostBytes: null } })), 1);
-    assert.equal(await exitOf(running, '--wait-seconds', '1'), 4);
+    assert.equal(await exitOf(running, '--max-wait', '1s'), 4);
   });
 });
 
@@ -141,11 +141,11 @@ describe('list, show and report', () => {
     assert.equal((await report('--format', 'md')).stdout, reportMarkdown(sampleReport()));
     assert.deepEqual(JSON.parse((await report('--format', 'JSON')).stdout), sampleReport());
     const file = join(directory, 'report.HTML');
-    assert.equal((await report('-o', file)).exit, 0);
+    assert.equal((await report('--out', file)).exit, 0);
     assert.equal(readFileSync(file, 'utf8'), reportHtml(sampleReport()));
-    assert.match((await report('-o', join(directory, 'report.pdf'))).stderr, /names no format/);
+    assert.match((await report('--out', join(directory, 'report.pdf'))).stderr, /names no format/);
     assert.match(
-      (await report('-o', join(directory, 'nowhere', 'report.md'))).stderr,
+      (await report('--out', join(directory, 'nowhere', 'report.md'))).stderr,
       /cannot be written: ENOENT/,
     );
   });

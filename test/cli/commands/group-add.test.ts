@@ -9,9 +9,9 @@ const line = [
   'group',
   'add',
   'orders-a',
-  '--replica',
+  '--server',
   '127.0.0.1:7101@idc-a',
-  '--replica',
+  '--server',
   'b=127.0.0.1:7102@idc-b,priority=10',
   '--policy',
   'cross-idc',
@@ -53,8 +53,8 @@ describe('pollux group add', () => {
 
   it('sends every term that was typed', async () => {
     const terms =
-      '--policy any-one --on-shortage block --time-fence off --preferred-master b --detection-ms 700';
-    const rest = '--cooldown-ms 0 --owner team --watch-only --no-wait';
+      '--policy any-one --on-shortage block --time-fence off --preferred-master b --detection 700ms';
+    const rest = '--cooldown 0s --owner team --watch-only --no-wait';
     const said = await runAgainst(() => committed, [...line, ...`${terms} ${rest}`.split(' ')]);
     assert.equal(said.exit, 0, said.stderr);
     const { replicas: _, ...sent } = JSON.parse(said.requests[0]?.body ?? '') as Record<string, unknown>;
@@ -179,7 +179,7 @@ describe('pollux group add', () => {
 
   it('ends with 4 when that takes too long', async () => {
     const answers = inTurn(committed, json({ ...detail, master: null }));
-    const said = await runAgainst(answers, [...line, '--wait-seconds', '1']);
+    const said = await runAgainst(answers, [...line, '--max-wait', '1s']);
     assert.equal(said.exit, 4);
     assert.match(said.stderr, /was not active within 1 s; it goes on by itself/);
     assert.match(said.stderr, /pollux group show orders-a/);

@@ -6,7 +6,7 @@ import { record } from '../fixtures.ts';
 import { inTurn, lines, runAgainst, runLine } from '../run-against.ts';
 
 describe('failover', () => {
-  const line = ['failover', 'orders-a'];
+  const line = ['group', 'failover', 'orders-a'];
   const started = { kind: 'moveStarted', recordId: 'move-1', epoch: 4 } as const;
   const accepted = json(started, 202);
   const running = json({
@@ -81,7 +81,7 @@ describe('failover', () => {
     });
 
     it('ends with 4 when the end is not seen in time', async () => {
-      const said = await runAgainst(inTurn(accepted, running), [...line, '--wait-seconds', '1']);
+      const said = await runAgainst(inTurn(accepted, running), [...line, '--max-wait', '1s']);
       assert.equal(said.exit, 4);
       assert.match(said.stderr, /still running after 1 s; it goes on by itself/);
       const unseen = await runAgainst(inTurn(accepted, refusal('unknownRecord', 404)), [
@@ -115,7 +115,7 @@ describe('switchover', () => {
       answerMove = resolve;
     });
     let plans = 0;
-    const said = await runLine(['switchover', 'orders-a'], {
+    const said = await runLine(['group', 'switchover', 'orders-a'], {
       fetch: async (_url, request) => {
         if (String(request?.body).includes('"plan":true')) {
           plans += 1;
@@ -138,7 +138,7 @@ describe('switchover', () => {
       lagBytes: '17',
       steps: ['pause writes', 'promote'],
     };
-    const said = await runAgainst(() => json(plan), ['switchover', 'orders-a', '--plan']);
+    const said = await runAgainst(() => json(plan), ['group', 'switchover', 'orders-a', '--plan']);
     assert.equal(said.exit, 0, said.stderr);
     assert.deepEqual(JSON.parse(said.requests[0]?.body ?? ''), { plan: true });
     assert.equal(said.requests.length, 1);

@@ -42,7 +42,7 @@ const route: RouteAnswer = {
 };
 
 test('pollux topic route prints the nearest group first', async () => {
-  const said = await runAgainst(() => json(route), ['route', 'orders', '--idc', 'idc-b']);
+  const said = await runAgainst(() => json(route), ['topic', 'route', 'orders', '--idc', 'idc-b']);
   assert.equal(said.exit, 0, said.stderr);
   const url = said.requests[0]?.url;
   assert.equal(

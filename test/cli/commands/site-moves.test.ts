@@ -40,7 +40,10 @@ describe('evacuate', () => {
       ],
       leftOff: 0,
     };
-    const said = await runAgainst(() => json(plan), ['evacuate', 'idc-a', '--plan', '--parallel', '3']);
+    const said = await runAgainst(
+      () => json(plan),
+      ['idc', 'evacuate', 'idc-a', '--plan', '--parallel', '3'],
+    );
     assert.equal(said.exit, 0, said.stderr);
     assert.deepEqual(bodyOf(said), { kind: 'evacuation', idc: 'idc-a', plan: true, parallel: 3, resyncs: 1 });
     assert.equal(
@@ -68,7 +71,11 @@ describe('evacuate', () => {
       counts: { ...drillDetail.counts, waiting: 0, moved: 1 },
       moves: drillDetail.moves.slice(0, 1),
     } as const;
-    const said = await runAgainst(inTurn(started, json(drillDetail), json(done)), ['evacuate', 'idc-a']);
+    const said = await runAgainst(inTurn(started, json(drillDetail), json(done)), [
+      'idc',
+      'evacuate',
+      'idc-a',
+    ]);
     assert.equal(said.exit, 0, said.stderr);
     assert.equal(
       said.stderr,
@@ -103,30 +110,30 @@ describe('evacuate', () => {
       outcome: 'incomplete',
       counts: { ...drillDetail.counts, waiting: 0, failed: 1 },
     } as const;
-    const said = await runAgainst(inTurn(started, json(incomplete)), ['evacuate', 'idc-a', '--json']);
+    const said = await runAgainst(inTurn(started, json(incomplete)), ['idc', 'evacuate', 'idc-a', '--json']);
     assert.equal(said.exit, 1);
     assert.equal(JSON.parse(said.stdout).error.code, 'incomplete');
     assert.match(JSON.parse(said.stdout).error.message, /moved 1, failed 1; the same command tries the rest/);
   });
 
-  test('--no-wait and --wait-seconds do not stand there; --abort says what becomes of it', async () => {
-    const atOnce = await runAgainst(() => started, ['evacuate', 'idc-a', '--no-wait']);
+  test('--no-wait and --max-wait do not stand there; --abort says what becomes of it', async () => {
+    const atOnce = await runAgainst(() => started, ['idc', 'evacuate', 'idc-a', '--no-wait']);
     assert.equal(atOnce.exit, 0);
     assert.match(atOnce.stdout, /pollux drill show drill-1/);
     const late = await runAgainst(inTurn(started, json(drillDetail)), [
-      ...['evacuate', 'idc-a', '--wait-seconds', '1'],
+      ...['idc', 'evacuate', 'idc-a', '--max-wait', '1s'],
     ]);
     assert.equal(late.exit, 4);
     assert.match(late.stderr, /still running after 1 s; it goes on by itself/);
     const unseen = await runAgainst(inTurn(started, refusal('noLeader', 503)), [
-      ...['evacuate', 'idc-a', '--wait-seconds', '1'],
+      ...['idc', 'evacuate', 'idc-a', '--max-wait', '1s'],
     ]);
     assert.equal(unseen.exit, 4);
     assert.match(unseen.stderr, /no node showed drill drill-1 within 1 s: .*noLeader/);
     assert.doesNotMatch(unseen.stderr, /still running/);
     const aborted = await runAgainst(
       () => json({ kind: 'committed', index: 7 }),
-      ['evacuate', 'idc-a', '--abort'],
+      ['idc', 'evacuate', 'idc-a', '--abort'],
     );
     assert.equal(aborted.exit, 0);
     assert.deepEqual(bodyOf(aborted), { idc: 'idc-a' });
@@ -138,7 +145,7 @@ describe('evacuate', () => {
 describe('return', () => {
   async function askedBy(...line: readonly string[]): Promise<unknown> {
     const started = json({ kind: 'drillStarted', drillId: 'drill-1' }, 202);
-    const said = await runAgainst(() => started, ['return', 'idc-a', '--no-wait', ...line]);
+    const said = await runAgainst(() => started, ['idc', 'return', 'idc-a', '--no-wait', ...line]);
     assert.equal(said.exit, 0, said.stderr);
     return JSON.parse(said.requests[0]?.body ?? '');
   }
@@ -146,7 +153,7 @@ describe('return', () => {
   test('all that belong there, some that are named, or none', async () => {
     const usual = { kind: 'return', idc: 'idc-a', plan: false, parallel: 1, resyncs: 1, healthyMs: 10_000 };
     assert.deepEqual(await askedBy(), usual);
-    assert.deepEqual(await askedBy('orders-a', 'stock', '--healthy-seconds', '0'), {
+    assert.deepEqual(await askedBy('orders-a', 'stock', '--healthy', '0s'), {
       ...usual,
       healthyMs: 0,
       groups: ['orders-a', 'stock'],
@@ -162,15 +169,15 @@ describe('return rule', () => {
     JSON.parse(said.requests[0]?.body ?? '');
 
   test('sets and removes the rule of the tier or of a group', async () => {
-    const tier = await runAgainst(committed, ['return-rule', '--all', '--prefer', 'idc-a']);
+    const tier = await runAgainst(committed, ['idc', 'return-rule', '--all', '--prefer', 'idc-a']);
     assert.deepEqual(bodyOf(tier), { scope: { kind: 'all' }, preferredIdc: 'idc-a', returnAfterMs: null });
     assert.match(tier.stdout, /'pollux idc return' brings masters back/);
-    const line = ['return-rule', '--group', 'orders-a', '--prefer', 'idc-a', '--after-seconds', '600'];
+    const line = ['idc', 'return-rule', '--group', 'orders-a', '--prefer', 'idc-a', '--after', '600s'];
     const group = await runAgainst(committed, line);
     const scope = { kind: 'group', group: 'orders-a' };
     assert.deepEqual(bodyOf(group), { scope, preferredIdc: 'idc-a', returnAfterMs: 600_000 });
     assert.match(group.stdout, /by themselves after 10 min of health/);
-    const removed = await runAgainst(committed, ['return-rule', '--group', 'orders-a', '--remove']);
+    const removed = await runAgainst(committed, ['idc', 'return-rule', '--group', 'orders-a', '--remove']);
     assert.deepEqual(bodyOf(removed), { scope });
   });
 
@@ -183,7 +190,7 @@ describe('return rule', () => {
         returnAfterMs: 60_000,
       },
     ];
-    const said = await runAgainst(() => json({ rules }), ['return-rule', '--list']);
+    const said = await runAgainst(() => json({ rules }), ['idc', 'return-rule', '--list']);
     assert.equal(
       said.stdout,
       lines(
@@ -196,6 +203,6 @@ describe('return rule', () => {
 
   test('a line without a scope or a wish is not understood', async () => {
     for (const line of [[], ['--all'], ['--all', '--group', 'a', '--remove']])
-      assert.equal((await runLine(['return-rule', ...line])).exit, 2, line.join(' '));
+      assert.equal((await runLine(['idc', 'return-rule', ...line])).exit, 2, line.join(' '));
   });
 });

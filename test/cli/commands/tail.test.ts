@@ -33,6 +33,7 @@ describe('pollux group tail show', () => {
     ];
     const shown = { epoch: 4, here: true, gone: false, keeperUrl: 'http://b', commands, commandsLeft: 3 };
     const { stdout, exit, requests } = await runAgainst(answerWith(shown), [
+      'group',
       'tail',
       'show',
       'orders-a',
@@ -54,21 +55,29 @@ describe('pollux group tail show', () => {
       commands: [],
       commandsLeft: 0,
     };
-    const asked = await runAgainst(answerWith(elsewhere), ['tail', 'show', 'orders-a']);
+    const asked = await runAgainst(answerWith(elsewhere), ['group', 'tail', 'show', 'orders-a']);
     assert.match(
       asked.stdout,
       /on pollux-b; ask there: pollux group tail show orders-a --epoch 4 --node http:\/\/b/,
     );
     const other = await runAgainst(answerWith(elsewhere), [
-      ...['--cluster', 'east', 'tail', 'show', 'orders-a'],
+      ...['--cluster', 'east', 'group', 'tail', 'show', 'orders-a'],
     ]);
     assert.match(other.stdout, /tail show orders-a --cluster east --epoch 4/);
-    const gone = await runAgainst(answerWith({ ...elsewhere, gone: true }), ['tail', 'show', 'orders-a']);
+    const gone = await runAgainst(answerWith({ ...elsewhere, gone: true }), [
+      'group',
+      'tail',
+      'show',
+      'orders-a',
+    ]);
     assert.match(gone.stdout, /pollux-b no longer has the file/);
     assert.doesNotMatch(gone.stdout, /ask there/);
-    const refused = await runAgainst(() => refusal('unknownRecord', 404), ['tail', 'show', 'orders-a']);
+    const refused = await runAgainst(
+      () => refusal('unknownRecord', 404),
+      ['group', 'tail', 'show', 'orders-a'],
+    );
     assert.doesNotMatch(refused.stderr, /history list/);
-    const none = await runAgainst(answerWith(null, []), ['tail', 'show', 'orders-a']);
+    const none = await runAgainst(answerWith(null, []), ['group', 'tail', 'show', 'orders-a']);
     assert.match(none.stdout, /No unreplicated writes of orders-a are saved.*does not say whether it failed/);
   });
 });

@@ -11,7 +11,7 @@ after(() => directory.remove());
 test('a new token is on disk before it is sent, and stays there when the answer gets lost', async () => {
   const file = join(directory.path, 'lost');
   let wasKept = false;
-  const said = await runLine(['token', 'rotate', 'ann', '--out', file], {
+  const said = await runLine(['tier', 'token', 'rotate', 'ann', '--out', file], {
     fetch: async (_url, sent) => {
       wasKept = sent?.body === JSON.stringify({ token: readFileSync(file, 'utf8').trim() });
       throw new Error('other side closed');
@@ -26,7 +26,7 @@ test("a refusal leaves no file behind, and a file of the operator's is never tou
   const fetch = async () =>
     Response.json({ error: { code: 'unknownToken', message: 'No.' } }, { status: 404 });
   const exitOf = async (...options: string[]) =>
-    (await runLine(['token', 'rotate', 'ann', ...options], { fetch })).exit;
+    (await runLine(['tier', 'token', 'rotate', 'ann', ...options], { fetch })).exit;
   assert.deepEqual([await exitOf(), await exitOf('--out', file), existsSync(file)], [2, 1, false]);
   writeFileSync(file, 'sesame');
   assert.deepEqual([await exitOf('--out', file), await exitOf('--from', file)], [2, 1]);

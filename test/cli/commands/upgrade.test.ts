@@ -17,7 +17,7 @@ const answer: UpgradeAnswer = {
 };
 
 test('upgrade shows a line for each node, and what to do next', async () => {
-  const ended = await runAgainst(() => json(answer), ['upgrade']);
+  const ended = await runAgainst(() => json(answer), ['tier', 'upgrade']);
   assert.equal(ended.exit, 0, ended.stderr);
   assert.equal(
     ended.stdout,
@@ -32,14 +32,14 @@ test('upgrade shows a line for each node, and what to do next', async () => {
       'witness-1  -        -      no',
     ),
   );
-  const scripted = await runAgainst(() => json(answer), ['upgrade', '--json']);
+  const scripted = await runAgainst(() => json(answer), ['tier', 'upgrade', '--json']);
   assert.deepEqual(JSON.parse(scripted.stdout), answer);
 });
 
 const FINISHED = 'The upgrade is finished: all features of this release are enabled.';
 
 test('upgrade finish makes one request, and announces nothing that the tier has not said', async () => {
-  const ended = await runAgainst(() => json({ kind: 'committed', index: 7 }), ['upgrade', 'finish']);
+  const ended = await runAgainst(() => json({ kind: 'committed', index: 7 }), ['tier', 'upgrade', 'finish']);
   assert.equal(ended.exit, 0, ended.stderr);
   assert.equal(ended.stdout, lines(FINISHED));
   assert.deepEqual(
@@ -51,7 +51,7 @@ test('upgrade finish makes one request, and announces nothing that the tier has 
 test("upgrade finish prints the tier's notes, and the retention that it has set", async () => {
   const ended = await runAgainst(
     () => json({ kind: 'committed', index: 7, notes: ['Probes begin.'] }),
-    ['upgrade', 'finish', '--keep-acknowledged', 'forever'],
+    ['tier', 'upgrade', 'finish', '--keep-acknowledged', 'forever'],
   );
   assert.equal(
     ended.stdout,

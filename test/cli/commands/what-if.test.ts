@@ -104,7 +104,7 @@ describe('pollux what-if', () => {
       ['what-if frozen lagging orders-a-2', 2, /names 2 failures/],
       ['what-if slave of orders-a', 2, /name the slave by its id/],
       ['what-if idc-a --capacity 40', 2, /followed by B, KB, MB/],
-      ['capacity witness 1MB/s', 1, /not an IDC.*idc-a \| idc-b/s],
+      ['idc capacity witness 1MB/s', 1, /not an IDC.*idc-a \| idc-b/s],
     ] as const;
     for (const [line, code, message] of wrong) {
       const { exit, stderr } = await pollux(line);
@@ -130,14 +130,14 @@ describe('pollux what-if', () => {
   it('prints the verdict first, then the tables, as its page shows them', async () => {
     const { pollux } = await tier();
     await pollux('group set orders-a --on-shortage degrade');
-    assert.equal((await pollux('capacity idc-b 3MB/s')).stdout, 'idc-b can carry 3 MiB/s\n');
+    assert.equal((await pollux('idc capacity idc-b 3MB/s')).stdout, 'idc-b can carry 3 MiB/s\n');
     const page = readFileSync(join(repositoryRoot, 'docs/guides/drills.md'), 'utf8');
     const [, example] = /\$ pollux what-if idc-a\n(.*?)```/s.exec(page) ?? [];
     assert.equal((await pollux('what-if idc-a')).stdout, example);
     assert.match((await pollux('what-if idc-a --capacity 1GB/s')).stdout, /1 GiB\/s +- +yes/);
     assert.match((await pollux('what-if idc-a --limit 1')).stdout, /and 1 more group; --limit/);
-    await pollux('capacity idc-b --remove');
-    assert.match((await pollux('capacity')).stdout, /^idc-b +1 +1 MiB\/s +- +-$/m);
+    await pollux('idc capacity idc-b --remove');
+    assert.match((await pollux('idc capacity')).stdout, /^idc-b +1 +1 MiB\/s +- +-$/m);
   });
 
   it('needs no token, and lists untouched groups only on request', async () => {

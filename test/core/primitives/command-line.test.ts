@@ -35,16 +35,16 @@ test('a name with a pipe stays one word, also where the quotes of the sentence a
 
 test('options that are not set are left out, and a leading hyphen does not make a value an option', () => {
   assert.equal(
-    commandLine('group acknowledge', ['a'], { note: '', cluster: 'default', stay: false }),
+    commandLine('group acknowledge', ['a'], { reason: '', cluster: 'default', stay: false }),
     'pollux group acknowledge a',
   );
   assert.equal(
-    commandLine('group acknowledge', ['-a'], { note: '-x y', cluster: 'c' }),
-    'pollux group acknowledge --note="-x y" --cluster c -- -a',
+    commandLine('group acknowledge', ['-a'], { reason: '-x y', cluster: 'c' }),
+    'pollux group acknowledge --reason="-x y" --cluster c -- -a',
   );
   assert.equal(
-    commandLine('group add', ['g'], { replica: ['x', 'y'] }),
-    'pollux group add g --replica x --replica y',
+    commandLine('group add', ['g'], { server: ['x', 'y'] }),
+    'pollux group add g --server x --server y',
   );
 });
 

@@ -27,7 +27,7 @@ export const SERVER_CHANGES: readonly Fault[] = [
     what: 'each slave in turn is drained and restarted: it joins again by itself',
     run: async (scene) => {
       for (const { id, redis } of await scene.slaves()) {
-        await pollux(scene, `replica drain ${GROUP} ${id}`);
+        await pollux(scene, `server drain ${GROUP} ${id}`);
         await redis.kill();
         await scene.acknowledges();
         await redis.start();
@@ -48,11 +48,11 @@ export const SERVER_CHANGES: readonly Fault[] = [
       const spare = await startRedis({ machine, config: ['repl-diskless-sync-delay 0'] });
       try {
         await redis.kill();
-        await pollux(scene, `replica replace ${GROUP} ${id} spare=${spare.address}@${site}`);
+        await pollux(scene, `server replace ${GROUP} ${id} spare=${spare.address}@${site}`);
         await scene.whole();
         await scene.acknowledges();
         await redis.start();
-        await pollux(scene, `replica replace ${GROUP} spare ${redis.address}@${site}`);
+        await pollux(scene, `server replace ${GROUP} spare ${redis.address}@${site}`);
       } finally {
         await spare.stop();
       }
@@ -66,7 +66,7 @@ export const SERVER_CHANGES: readonly Fault[] = [
     run: async (scene) => {
       const { site } = await scene.master();
       const node = await scene.leads(site);
-      assert.match(await pollux(scene, `evacuate ${site}`), /is drained, and can be switched off/);
+      assert.match(await pollux(scene, `idc evacuate ${site}`), /is drained, and can be switched off/);
       const { epoch } = await scene.group();
       const processes = [
         node,
@@ -80,7 +80,7 @@ export const SERVER_CHANGES: readonly Fault[] = [
       await eventually('its slaves are needed again', async () =>
         /NOT drained/.test(await pollux(scene, 'status')),
       );
-      await pollux(scene, `return ${site} --healthy-seconds 0`);
+      await pollux(scene, `idc return ${site} --healthy 0s`);
     },
   },
 ];

@@ -32,8 +32,8 @@ test('a report needs no token, and its address stands in for a missing IDC', asy
   );
 });
 
-test('a polling consumer is answered its share, and `pollux topic allocation` never becomes a member', async () => {
-  const { ask, world, pollux } = await served();
+test('a polling consumer is answered its share, and a query never becomes a member', async () => {
+  const { ask, world } = await served();
   world.join('new');
   world.poll('old', ['old'], 'idc-b');
   world.run(8_000);
@@ -43,11 +43,12 @@ test('a polling consumer is answered its share, and `pollux topic allocation` ne
     assignments[0]?.queues,
     [0, 1, 2, 3].map((queue) => ({ group: 'orders-b', queue, idc: 'idc-b' })),
   );
-  for (const _ of [1, 2, 3])
-    assert.match(
-      (await pollux('allocation orders --member m1@idc-a --consumer-group billing')).stdout,
-      /m1 +idc-a +8/,
-    );
+  // `previous` marks the request as a query.
+  const query = { members: [{ member: 'm1', idc: 'idc-a' }], previous: [], consumerGroup: 'billing' };
+  for (const _ of [1, 2, 3]) {
+    const answer = await ask(ENDPOINTS.allocate, '/v1/allocation/orders', { body: query });
+    assert.equal(answer.assignments[0]?.queues.length, 8);
+  }
 });
 
 test('`pollux topic clients` and the metrics show what clients report', async () => {
@@ -63,7 +64,7 @@ test('`pollux topic clients` and the metrics show what clients report', async ()
     measures: { ...producer.measures, succeeded: 100, durationMs: [50, 48, 1, 1], sizeBytes: [0, 0, 100] },
   });
   assert.equal(
-    (await pollux('clients --queues')).stdout,
+    (await pollux('topic clients --queues')).stdout,
     lines(
       'cluster default has 1 producer and 2 consumers',
       '',
@@ -90,7 +91,7 @@ test('`pollux topic clients` and the metrics show what clients report', async ()
     ),
   );
   assert.equal(
-    (await pollux('clients --consumer-group other')).stdout,
+    (await pollux('topic clients --consumer-group other')).stdout,
     lines('consumer group default/other has 0 members'),
   );
 
@@ -116,7 +117,7 @@ test('`pollux topic plan-allocation` says what the leader then does', async () =
   const leaver = world.join('b1', { idc: 'idc-b' });
   world.run(100);
   const said = await pollux(
-    'plan allocation orders --consumer-group billing --leave-idc idc-b --join a2@idc-a',
+    'topic plan-allocation orders --consumer-group billing --leave-idc idc-b --join a2@idc-a',
   );
   assert.equal(
     said.stdout,
@@ -162,7 +163,7 @@ test('a plan takes a bare list for Streams too, and says what is wrong', async (
     ['--consumer-group billing --strategy AVG_BY_CIRCLE', 2, /are for RocketMQ/],
     ['--leave a1', 2, /--consumer-group/],
   ] as const) {
-    const said = await pollux(`plan allocation orders ${options}`);
+    const said = await pollux(`topic plan-allocation orders ${options}`);
     assert.match(said.stdout + said.stderr, text);
     assert.equal(said.exit, exit, options);
   }

@@ -62,12 +62,12 @@ async function backUp({ nodes, directory, urls, token, caFile }: Tier): Promise<
     if (code !== 0) throw new Error(stderr);
   };
   const file = join(directory, 'backup');
-  await pollux('backup', file);
+  await pollux('tier', 'backup', file);
   return async () => {
     await Promise.all(nodes.map((node) => node.kill()));
     for (const { dataDirectory } of nodes) rmSync(dataDirectory, { recursive: true });
     await foundTier(nodes, { directory, token, caFile });
-    await repeatOn([ELECTION], () => pollux('restore', file, '--apply'));
+    await repeatOn([ELECTION], () => pollux('tier', 'restore', file, '--apply'));
   };
 }
 

@@ -338,7 +338,7 @@ async function warnsOfOldMessages({ stock, topic, run }: Subject): Promise<void>
   // A broker set has one shared sample of all its topics, which may be older than this message.
   if (stock.kind === 'rocketmq')
     await eventually('the message is sampled', async () =>
-      /"messages":1\b/.test(await run(`topic backlog ${topic} --json`)),
+      /"messages":1\b/.test(await run(`topic retention ${topic} --json`)),
     );
   // RocketMQ refuses fewer read queues than its brokers hold.
   const queues = { streams: '4', rocketmq: '3/1', kafka: '1' }[stock.kind];

@@ -24,7 +24,7 @@ function subjectOf({ redis: { admin }, rocketmq, pollux }: Ground, cluster: stri
         'Java writes',
         async () => (await java.send(`of-${topic}`, topic, { count })).taken === count,
       ),
-    /** Asks for all topics of the cluster, as `pollux topic backlog` does. */
+    /** Asks for all topics of the cluster, as `pollux topic retention` does. */
     backlog: async () =>
       taken(await admin.call('backlogList', { query }), 'the backlogs')
         .backlogs.find((one) => one.topic === topic)

@@ -56,7 +56,9 @@ export async function throughGateway(ground: Ground): Promise<void> {
       async () => new Set(sales.map(({ body }) => String(body))).size === COUNT + letters.length,
     );
     await eventually('a sample shows where the messages are stored', async () => {
-      const { backlogs } = JSON.parse(await ground.pollux(`topic backlog sales --json --cluster ${CLUSTER}`));
+      const { backlogs } = JSON.parse(
+        await ground.pollux(`topic retention sales --json --cluster ${CLUSTER}`),
+      );
       assert.deepEqual(
         backlogs.map((row: { group: string; messages: number }) => [row.group, row.messages]),
         [

@@ -63,7 +63,7 @@ const recordedUserSchema = serverUserSchema.extend({
    */
   formerRights: z.array(z.string()),
   formerPasswords: z.array(passwordsSchema),
-  /** The operator's last `password change`, for as long as the user has that password. */
+  /** The operator's last `group password change`, for as long as the user has that password. */
   change: z.strictObject({ password: sealedPasswordSchema, overlap: overlapSchema.nullable() }).nullable(),
 });
 export type RecordedUser = Replicated<typeof recordedUserSchema>;

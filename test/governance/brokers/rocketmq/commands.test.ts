@@ -38,7 +38,7 @@ async function operated(t: TestContext) {
 
 test('backlog counts what each master still stores, and names the queues without a reader', async (t) => {
   const { pollux } = await operated(t);
-  const text = await pollux('backlog list orders');
+  const text = await pollux('topic retention list orders');
   assert.match(text, /orders broker-a billing 6 0 .*\n ?orders broker-b billing 5 0 /);
   assert.match(text, /WITHOUT A READER\n.*\n ?orders broker-b billing 0\n/);
 });
@@ -46,14 +46,14 @@ test('backlog counts what each master still stores, and names the queues without
 test('a member that does not report leaves readers unknown, and a master that is down is named', async (t) => {
   const { master, other, pollux } = await operated(t);
   for (const { consumers } of [master, other]) consumers.set('billing', [{ clientId: STOCK, holds: null }]);
-  assert.doesNotMatch(await pollux('backlog list orders'), /WITHOUT A READER/);
-  assert.match(await pollux('clients'), /billing 127.0.0.1@old .* connected \? its own/);
+  assert.doesNotMatch(await pollux('topic retention list orders'), /WITHOUT A READER/);
+  assert.match(await pollux('topic clients'), /billing 127.0.0.1@old .* connected \? its own/);
   await other.server.kill();
   assert.match(
-    await pollux('backlog list orders', 1),
+    await pollux('topic retention list orders', 1),
     /orders broker-a billing 6 [\s\S]*No broker answers at/,
   );
-  assert.match(await pollux('clients'), /Clients of RocketMQ may be missing\. No broker answers at/);
+  assert.match(await pollux('topic clients'), /Clients of RocketMQ may be missing\. No broker answers at/);
 });
 
 test('a search says so when it cannot look for open transactions', async (t) => {
@@ -88,7 +88,7 @@ test('readers share one sample, which only reads', async (t) => {
 
 test('clients lists each producer and consumer once, with its version and its strategy', async (t) => {
   const { pollux } = await operated(t);
-  const text = await pollux('clients');
+  const text = await pollux('topic clients');
   assert.match(text, /has 1 producer and 2 consumers/);
   assert.match(text, /shop till - Java 5\.3\.1/);
   assert.match(
@@ -105,7 +105,7 @@ test('a topic is added, changed, shown and routed', async (t) => {
   );
   for (const broker of [master, other]) register(broker);
   assert.match(
-    await pollux('route paid --idc idc-b'),
+    await pollux('topic route paid --idc idc-b'),
     /broker-b idc-b yes yes .*\n ?broker-a idc-a no withheld /,
   );
   await pollux('topic set paid --permission read --owner sales');
@@ -169,7 +169,7 @@ test('what RocketMQ cannot do is refused, and changes nothing', async (t) => {
     ['topic add paid.eu --queues broker-a=4', 1, /letters, digits/],
     ['topic set orders --max-age 1d', 2, /no retention for one topic/],
     ['consumer-group add billing --max-in-flight 3', 1, /their own settings/],
-    ['backlog forget orders billing', 1, /On RocketMQ, pollux cannot forget/],
+    ['topic retention forget orders billing', 1, /On RocketMQ, pollux cannot forget/],
   ] as const;
   for (const [line, exit, message] of refusals) assert.match(await pollux(line, exit), message);
   assert.deepEqual([node.store.declaredTopics.size, node.store.consumerGroups.size], [0, 0]);

@@ -80,7 +80,7 @@ test('a probe asks for no runtime information, and the inspection has the figure
   assert.equal(master.count(ADMIN_REQUEST.getRuntimeInfo), 0);
   t.after(closeListeners);
   const pollux = await commandsAt(sets);
-  await pollux('topic backlog');
+  await pollux('topic retention');
   assert.match(await pollux('inspect now'), /broker-a .* 25 % .* 40 %/);
 });
 

@@ -65,7 +65,7 @@ export const STEPS = {
     act: async (ground) => {
       await ground.repair();
       await ground.whole();
-      await pollux(ground, 'return', STRUCK, STRUCK_SET, '--cluster', CLUSTER, '--healthy-seconds', '1');
+      await pollux(ground, 'idc', 'return', STRUCK, STRUCK_SET, '--cluster', CLUSTER, '--healthy', '1s');
       await hasMasterIn(ground, STRUCK);
     },
   },
@@ -73,14 +73,14 @@ export const STEPS = {
     name: `${STRUCK} evacuated`,
     act: async (ground) => {
       await ground.whole();
-      await pollux(ground, 'evacuate', STRUCK);
+      await pollux(ground, 'idc', 'evacuate', STRUCK);
       await hasMasterIn(ground, CLIENT_IDC);
     },
   },
   return: {
     name: `returned to ${STRUCK}`,
     act: async (ground) => {
-      await pollux(ground, 'return', STRUCK);
+      await pollux(ground, 'idc', 'return', STRUCK);
       await hasMasterIn(ground, STRUCK);
     },
   },

@@ -31,7 +31,7 @@ export type StepResult = {
   readonly lost: number;
 };
 
-/** What has to hold after a step. `owners`: by group, then by `set/queue`, the client id that `plan allocation` names. */
+/** What has to hold after a step. `owners`: by group, then by `set/queue`, the client id that `topic plan-allocation` names. */
 type Expectation = {
   readonly step: Step;
   readonly masterIdcs: ReadonlyMap<string, string>;
@@ -135,7 +135,9 @@ async function takeStep(ground: RocketmqGround, fleet: Fleet, step: Step): Promi
     judge,
     patienceMs,
   ).catch(async (error: unknown) => {
-    throw new Error(`${String(error)}\n${await pollux(ground, 'clients', '--queues').catch(String)}`);
+    throw new Error(
+      `${String(error)}\n${await pollux(ground, 'topic', 'clients', '--queues').catch(String)}`,
+    );
   });
   const reads = messages.flatMap(({ set, readers }) =>
     readers.filter(({ group }) => usesLibrary(fleet, group)).map(({ idc }) => idc === masterIdcs.get(set)),

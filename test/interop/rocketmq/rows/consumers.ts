@@ -107,7 +107,7 @@ async function pauses(ground: RocketmqGround, findings: Findings): Promise<void>
     // The shared sample may be some seconds old.
     await eventually('the tier knows who holds which queue', async () => {
       const listed = sessionEndpoints.clientList.answer.parse(
-        JSON.parse(await pollux(ground, 'clients', '--consumer-group', 'billing', '--json')),
+        JSON.parse(await pollux(ground, 'topic', 'clients', '--consumer-group', 'billing', '--json')),
       );
       const shown = listed.clients.map(
         ({ idc, consumer }) =>
@@ -167,7 +167,7 @@ async function pop(ground: RocketmqGround, findings: Findings): Promise<void> {
     'a message was written far',
   );
   findings.figure('written near and read', fleet.messages().length);
-  findings.progress(await pollux(ground, 'clients', '--consumer-group', 'pops', '--queues'));
+  findings.progress(await pollux(ground, 'topic', 'clients', '--consumer-group', 'pops', '--queues'));
   await fleet.stop();
 }
 

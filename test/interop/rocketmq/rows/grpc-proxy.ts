@@ -143,14 +143,14 @@ async function writesNear(ground: RocketmqGround, findings: Findings): Promise<v
     await consumedAfter(application, 0);
     const { backlogs } = streamEndpoints.backlogList.answer
       .omit({ next: true })
-      .parse(JSON.parse(await pollux(ground, 'backlog', topic, '--json')));
+      .parse(JSON.parse(await pollux(ground, 'topic', 'retention', topic, '--json')));
     const written = backlogs.flatMap(({ group, messages }) => (messages > 0 ? group : []));
     findings.expect(
       written.join() === 'set-b',
       `the proxy in ${CLIENT_IDC} has written to ${written.join(' and ')}`,
     );
-    findings.progress(await pollux(ground, 'backlog', topic));
-    findings.progress(await pollux(ground, 'clients', '--cluster', CLUSTER));
+    findings.progress(await pollux(ground, 'topic', 'retention', topic));
+    findings.progress(await pollux(ground, 'topic', 'clients', '--cluster', CLUSTER));
   });
 }
 

@@ -236,7 +236,7 @@ async function nearWithAcl(ground: RocketmqGround, findings: Findings): Promise<
   const listsAndPauses = async (): Promise<void> => {
     await eventually('the sample has both members', async () =>
       /set-a +0-3 +0-3\n.* set-b +0-3 +0-3/.test(
-        await pollux(ground, 'clients', '--queues', '--cluster', CLUSTER),
+        await pollux(ground, 'topic', 'clients', '--queues', '--cluster', CLUSTER),
       ),
     );
     for (const command of ['add', 'pause', 'resume'])

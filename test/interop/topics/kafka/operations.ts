@@ -43,7 +43,7 @@ async function beforeTheOldest({
   await java('commit', 2);
   await java('remove-before', 6);
   await flowIs('the flow counts the removed messages', /^4 .*offset 2 is 4 messages before the oldest/);
-  const [row] = JSON.parse(await ground.pollux(`topic backlog ${topic} --json`)).backlogs;
+  const [row] = JSON.parse(await ground.pollux(`topic retention ${topic} --json`)).backlogs;
   assert.deepEqual([row.messages, row.dropped, row.consumerGroups[0].unread], [0, 4, 4]);
   await ownerHears('messagesDropped', /up to 4 messages.*consumer-group skip/);
   assert.match((await find({ text: 'key-1' })).notes, /has removed all earlier messages/);
