@@ -5,6 +5,7 @@ import type { NodeOptions } from '../core/node/ports.ts';
 import { must } from '../core/primitives/assert.ts';
 import { nodeName, siteName } from '../core/primitives/identifiers.ts';
 import type { SnapshotMeta } from '../core/raft/types.ts';
+import { FEATURE_LEVEL } from '../core/state/state-parts.ts';
 import type { Configuration } from './config.ts';
 import type { ConfiguredNodes, TierVoter } from './membership.ts';
 import type { TokenCandidate } from './operator-token.ts';
@@ -16,8 +17,13 @@ const REQUEST_TIMEOUT_MS = 10_000;
 /** The witness campaigns after the nodes of the IDCs, so that it wins an election only if none of them can. */
 export const ELECTION_DELAYS = { idc: { from: 0, to: 0.6 }, witness: { from: 0.7, to: 1 } } as const;
 
-/** The tier id and first operator token that this process proposes if it founds the tier. */
-export type OwnFounding = { readonly ownTierId: string; readonly candidate: TokenCandidate };
+/** What this process proposes if it founds the tier. */
+export type OwnFounding = {
+  readonly ownTierId: string;
+  readonly candidate: TokenCandidate;
+  /** `pollux serve --auto-declare`. Without it, a new tier refuses undeclared consumer groups. */
+  readonly autoDeclare: boolean;
+};
 
 export function configuredNodes({ node, nodes }: Configuration): ConfiguredNodes {
   return {
@@ -75,6 +81,9 @@ function coordinatorOptions(
         httpUrl: http,
       })),
       token: founding.candidate.record,
+      level: FEATURE_LEVEL,
+      refusesUndeclared: !founding.autoDeclare,
+      enforcesGrants: configuration.access.enforceGrants === true,
     },
     idPrefix: randomBytes(4).toString('hex'),
     probeIntervalMs: configuration.redis?.probeIntervalMs ?? 100,

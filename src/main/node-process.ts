@@ -3,7 +3,7 @@
  * here decides anything.
  */
 
-import { randomInt } from 'node:crypto';
+import { randomInt, randomUUID } from 'node:crypto';
 import { mkdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { BackupSchedule } from '../backup/schedule.ts';
@@ -17,7 +17,6 @@ import { assertLimits } from '../core/primitives/limits.ts';
 import { seededRandom } from '../core/primitives/seeded-random.ts';
 import type { RestoredLog } from '../core/raft/types.ts';
 import type { BrokerGroupKind, MetadataState } from '../core/state/state.ts';
-import { FEATURE_LEVEL } from '../core/state/state-parts.ts';
 import { rankOf } from '../core/state/tier/succession.ts';
 import type { GovernancePort } from '../governance/worker/governance-port.ts';
 import type { Governance } from '../governance/worker/node-side/governance.ts';
@@ -53,7 +52,6 @@ import { redisSettingsOf, siteKindOf } from './settings.ts';
 import { SharedFindings } from './shared-findings.ts';
 import { sharedSettingsOf } from './shared-settings.ts';
 import { retiredMessage, type TakingPart, type TakingPartPorts, takePart } from './taking-part.ts';
-import { newTierId } from './tier-id.ts';
 import { tieToTier } from './tier-ties.ts';
 import { polluxVersion } from './version.ts';
 
@@ -162,7 +160,7 @@ function openBasics(configuration: Configuration, logger: NodeLogger, state: () 
   const secret: SecretReader = (source, what) => secretOf(configuration, source, what);
   const clock = nodeClock();
   const candidate = candidateOf(configuration, secret, clock.now().wallMs);
-  const own = { candidate, ownTierId: newTierId(FEATURE_LEVEL) };
+  const own = { candidate, ownTierId: randomUUID() };
   const tails = openTailArchive({ dataDirectory, node: self }, () => clock.now().wallMs);
   const guards = new ListenerGuards(configuration, { clock, logger, auditLog: logger.unfiltered, state });
   const tls = nodeTlsOf(configuration, logger, () => state().members.get(self)?.httpUrl);
@@ -208,7 +206,7 @@ async function openNode(
   const restored = await log.load();
   const membership = membershipAtStart(restored, log, configuration);
   const { admission, directoryId } = log.identity();
-  const makeLoop = loopMaker(configuration, restored, own, shared);
+  const makeLoop = loopMaker(configuration, restored, { ...own, autoDeclare: ports.autoDeclare }, shared);
   const onRetired = retiredOnce(logger, retiredMessage(self, dataDirectory), ports);
   let taking: TakingPart | null = null;
   const admittedAtStart = membership.decidedBy === 'tier' ? (admission?.index ?? 0) : null;
@@ -254,8 +252,7 @@ async function openNode(
   guards.announce(print);
   const measuring = askBrokersInTurn(asking, nodeApi, systemTimers);
   for (const start of CHORES) chores.push(...start(configuration, parts));
-  const founding = { candidate: own.candidate, autoDeclare, peers: () => transport.peers() };
-  const ties = { ...identity, ...founding, access: configuration.access, print, isTerminal };
+  const ties = { ...identity, candidate: own.candidate, autoDeclare, print, isTerminal };
   const untie = tieToTier({ ...ties, bindTier: (tierId) => log.bindTier(tierId) });
   return {
     httpUrl,

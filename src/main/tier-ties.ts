@@ -1,14 +1,11 @@
 /**
  * The steps that a node takes once it knows its tier (the Raft group). It binds its data directory to the tier, and
  * commits the directory's id (its "mark") so that the tier can detect a lost disk later. It warns if the configured
- * operator token is not valid. The leader of a new tier also raises its feature level.
+ * operator token is not valid.
  */
 import type { ClientReply, ClientRequest } from '../core/leader/requests.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
-import type { NodeName } from '../core/primitives/identifiers.ts';
 import type { MetadataState } from '../core/state/state.ts';
-import { CONSUMERS_LEVEL, FEATURE_LEVEL } from '../core/state/state-parts.ts';
-import { memberReleases, type PeerRelease, planRaise } from '../core/state/tier/upgrade.ts';
 import type { Logger } from '../platform/logger.ts';
 import { type JoiningNode, joinCommand, lostDiskMessage } from './join-gate.ts';
 import {
@@ -17,7 +14,6 @@ import {
   type StandardOutput,
   type TokenCandidate,
 } from './operator-token.ts';
-import { foundingLevelOf } from './tier-id.ts';
 
 export const MARK_LOOK_INTERVAL_MS = 50;
 /** The wait before a retry, after a refusal or while there is no leader. */
@@ -58,55 +54,6 @@ export class TierMark {
   }
 }
 
-type Founding = {
-  /** `pollux serve --auto-declare`. Without it, a new tier refuses undeclared consumer groups. */
-  readonly autoDeclare?: boolean;
-  readonly access?: { readonly enforceGrants?: boolean | undefined };
-  readonly peers: () => ReadonlyMap<NodeName, PeerRelease>;
-};
-
-/** Whether a release of this feature level has founded the tier, and nobody has raised the tier's level yet. */
-const isNewTier = ({ tierId, featureLevel }: Pick<MetadataState, 'tierId' | 'featureLevel'>): boolean =>
-  featureLevel === 0 && tierId !== null && foundingLevelOf(tierId) === FEATURE_LEVEL;
-
-/**
- * Enables all features of a new tier. It has no older release to roll back to, so its leader raises the feature level as
- * soon as all members support that. The decision rests on the replicated state alone, so it survives restarts. In a tier
- * that another release has founded, an operator raises the level.
- */
-export class FirstRaise {
-  readonly #node: NodeName;
-  readonly #founding: Founding;
-  #retryMs = Number.NEGATIVE_INFINITY;
-
-  constructor(node: NodeName, founding: Founding) {
-    this.#node = node;
-    this.#founding = founding;
-  }
-
-  /** The request to submit to the local node now, if there is one. */
-  look(
-    state: Pick<MetadataState, 'tierId' | 'featureLevel' | 'members'>,
-    leads: boolean,
-    nowMs: number,
-  ): ClientRequest | 'wait' | 'done' {
-    const { peers, autoDeclare, access } = this.#founding;
-    if (!isNewTier(state)) return 'done';
-    if (!leads) return 'wait';
-    const raise = planRaise(memberReleases(state, { node: this.#node, release: '' }, peers()));
-    if (!raise.ok || nowMs < this.#retryMs) return 'wait';
-    this.#retryMs = nowMs + RETRY_INTERVAL_MS;
-    return {
-      type: 'propose',
-      command: {
-        ...raise.value,
-        ...(!autoDeclare && { refusesUndeclared: true }),
-        ...(access?.enforceGrants && { enforcesGrants: true }),
-      },
-    };
-  }
-}
-
 /**
  * Applies `--auto-declare` to a tier that was founded without it. It acts once per start, so an operator can
  * overrule it.
@@ -124,7 +71,7 @@ class AutoDeclare {
   }
 
   async look(nodeApi: NodeApi, nowMs: number): Promise<void> {
-    if (this.#isDone || nodeApi.state().featureLevel < CONSUMERS_LEVEL || nowMs < this.#retryMs) return;
+    if (this.#isDone || nowMs < this.#retryMs) return;
     this.#retryMs = nowMs + RETRY_INTERVAL_MS;
     // A node that is still replaying its log would read an outdated policy.
     const current = await nodeApi.submit({ type: 'readBarrier' });
@@ -138,8 +85,9 @@ class AutoDeclare {
 }
 
 type TierTiesPorts = JoiningNode &
-  Founding &
   StandardOutput & {
+    /** Set by `pollux serve --auto-declare`. */
+    readonly autoDeclare?: boolean;
     readonly nodeApi: NodeApi;
     readonly bindTier: (tierId: string) => Promise<void>;
     readonly candidate: TokenCandidate;
@@ -153,7 +101,6 @@ type TierTiesPorts = JoiningNode &
 export function tieToTier(ports: TierTiesPorts): () => void {
   const { nodeApi, bindTier, candidate, dataDirectory, print, onFatal, logger } = ports;
   const mark = new TierMark(ports);
-  const firstRaise = new FirstRaise(ports.node, ports);
   const autoDeclare = new AutoDeclare(ports.autoDeclare === true);
   let boundTo: string | null = null;
   let isTokenJudged = candidate.isMade;
@@ -175,13 +122,9 @@ export function tieToTier(ports: TierTiesPorts): () => void {
         print(warning);
       }
     }
-    // Raise the feature level before committing the directory's id. That commit makes the node ready, and a ready node
-    // should have all features.
-    const raising = firstRaise.look(state, nodeApi.status().role === 'leader', performance.now());
-    const next =
-      typeof raising === 'string' ? mark.look(state, nodeApi.isCurrent(), performance.now()) : raising;
+    const next = mark.look(state, nodeApi.isCurrent(), performance.now());
     autoDeclare.look(nodeApi, performance.now()).catch((error: unknown) => onFatal(String(error)));
-    if (next === 'done' && raising === 'done' && isTokenJudged && autoDeclare.isDone()) end();
+    if (next === 'done' && isTokenJudged && autoDeclare.isDone()) end();
     if (typeof next === 'string') return;
     nodeApi.submit(next).then(
       (reply) => {

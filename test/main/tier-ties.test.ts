@@ -1,53 +1,15 @@
 import assert from 'node:assert/strict';
-import { createHash, randomUUID } from 'node:crypto';
+import { createHash } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, afterEach, describe, test } from 'node:test';
 import { nodeName } from '../../src/core/primitives/identifiers.ts';
 import { accepted, refused } from '../../src/core/primitives/refusal.ts';
-import { FEATURE_LEVEL } from '../../src/core/state/state-parts.ts';
-import { foundingLevelOf, newTierId } from '../../src/main/tier-id.ts';
-import { FirstRaise, TierMark, tieToTier } from '../../src/main/tier-ties.ts';
+import { TierMark, tieToTier } from '../../src/main/tier-ties.ts';
 import { FakeNode, fakeNode, TOKEN } from '../http/fake-node.ts';
 import { recordingLogger } from '../platform/recording-logger.ts';
 import { eventually } from '../support/eventually.ts';
-
-const CONNECTED = { connected: true, release: '1.2.3', featureLevel: FEATURE_LEVEL };
-const ALL_PEERS = new Map(['node-b', 'node-w'].map((name) => [nodeName(name), CONNECTED]));
-
-function newTier(): FakeNode {
-  const node = fakeNode(0);
-  node.store.tierId = newTierId(FEATURE_LEVEL);
-  return node;
-}
-
-describe('the first raise of the feature level', () => {
-  const look = (change: { tierId?: string; featureLevel?: number }, leads = true) => {
-    const founding = { peers: () => ALL_PEERS, access: { enforceGrants: true } };
-    const { tierId, featureLevel, members } = newTier().store;
-    const state = { tierId, featureLevel, members, ...change };
-    return new FirstRaise(nodeName('node-a'), founding).look(state, leads, 0);
-  };
-
-  test('the leader proposes it with the settings of a new tier, and a follower stays ready to', () => {
-    const settings = { refusesUndeclared: true, enforcesGrants: true };
-    const command = { type: 'tier.raiseLevel', level: FEATURE_LEVEL, ...settings };
-    assert.deepEqual(look({}), { type: 'propose', command });
-    assert.equal(look({}, false), 'wait');
-  });
-
-  test('an upgraded tier waits for its operator, so that it can roll back', () => {
-    assert.equal(look({ tierId: randomUUID() }), 'done', 'a release before 0.6.0 has founded it');
-    assert.equal(look({ tierId: newTierId(FEATURE_LEVEL - 1) }), 'done', 'an older release has founded it');
-    assert.equal(look({ featureLevel: FEATURE_LEVEL - 1 }), 'done', 'it has run on an older release since');
-  });
-
-  test('ids of new tiers differ, and hold the level', () => {
-    assert.notEqual(newTierId(11), newTierId(11));
-    assert.deepEqual([11, 300].map(newTierId).map(foundingLevelOf), [11, 300]);
-  });
-});
 
 describe('tier ties', () => {
   const directory = mkdtempSync(join(tmpdir(), 'pollux-ties-'));
@@ -70,7 +32,6 @@ describe('tier ties', () => {
       directoryId: 'directory-1',
       dataDirectory: directory,
       autoDeclare,
-      peers: () => nodeApi.peers,
       bindTier: (tierId) => {
         seen.bound.push(tierId);
         return bind(tierId);
@@ -89,7 +50,7 @@ describe('tier ties', () => {
   }
 
   test('once the tier is known, the directory is bound, the token printed once, and the mark left', async () => {
-    const nodeApi = fakeNode(0);
+    const nodeApi = fakeNode();
     nodeApi.current = false;
     const seen = tie(nodeApi);
     await eventually('the directory is bound', () => seen.bound.length > 0);
@@ -102,38 +63,17 @@ describe('tier ties', () => {
     assert.deepEqual(seen.fatal, []);
   });
 
-  test('the leader of a new tier raises the level once all members are connected, also after a restart', async () => {
-    const nodeApi = newTier();
-    nodeApi.peers = new Map([[nodeName('node-b'), CONNECTED]]);
-    tie(nodeApi);
-    await eventually('the mark is left', () => nodeApi.store.joined.has(SELF));
-    assert.equal(nodeApi.store.featureLevel, 0, 'the witness is missing');
-    untie();
-    tie(nodeApi);
-    nodeApi.peers = ALL_PEERS;
-    await eventually('the level is raised', () => nodeApi.store.featureLevel === FEATURE_LEVEL);
-    assert.equal(nodeApi.store.refusesUndeclared, true);
-  });
-
-  test('--auto-declare allows undeclared consumer groups, in a new tier and in one that refused them', async () => {
-    const founder = newTier();
-    founder.peers = ALL_PEERS;
-    founder.answer = () => accepted({ kind: 'current', index: 1 });
-    tie(founder, undefined, true);
-    await eventually('the level is raised', () => founder.store.featureLevel === FEATURE_LEVEL);
-    assert.deepEqual([founder.store.refusesUndeclared, founder.store.changes], [false, []]);
-
-    untie();
-    const strict = fakeNode(0);
-    strict.apply({ type: 'tier.raiseLevel', level: FEATURE_LEVEL, refusesUndeclared: true });
-    strict.answer = founder.answer;
+  test('--auto-declare allows undeclared consumer groups in a tier that refused them', async () => {
+    const strict = fakeNode();
+    strict.store.refusesUndeclared = true;
+    strict.answer = () => accepted({ kind: 'current', index: 1 });
     tie(strict, undefined, true);
     await eventually('they are allowed', () => !strict.store.refusesUndeclared);
     assert.equal(strict.store.changes.at(-1)?.by, '--auto-declare of node-a');
   });
 
   test('a mark that is refused is asked for again', async () => {
-    const nodeApi = fakeNode(0);
+    const nodeApi = fakeNode();
     let refusals = 0;
     const take = nodeApi.submit.bind(nodeApi);
     nodeApi.submit = async (request) => {
@@ -146,7 +86,7 @@ describe('tier ties', () => {
   });
 
   test('a node that finds the mark of another directory has lost its disk', async () => {
-    const nodeApi = fakeNode(0);
+    const nodeApi = fakeNode();
     nodeApi.store.joined.set(SELF, 'directory-0');
     nodeApi.answer = () => accepted({ kind: 'current', index: 1 });
     const seen = tie(nodeApi);
@@ -159,7 +99,7 @@ describe('tier ties', () => {
   });
 
   test('a node that was let in again finds the mark of its former directory until it has caught up', async () => {
-    const nodeApi = fakeNode(0);
+    const nodeApi = fakeNode();
     nodeApi.store.joined.set(SELF, 'directory-0');
     let looks = 0;
     nodeApi.answer = () => {
@@ -175,7 +115,7 @@ describe('tier ties', () => {
   });
 
   test('a directory of another tier ends the process', async () => {
-    const seen = tie(fakeNode(0), async () => {
+    const seen = tie(fakeNode(), async () => {
       throw new Error('the directory belongs to tier-0');
     });
     await eventually('it ends', () => seen.fatal.length > 0);

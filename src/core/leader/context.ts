@@ -30,7 +30,8 @@ import type { ControlAction } from '../promotion/control.ts';
 import type { Command } from '../state/command.ts';
 import { accountsOf } from '../state/groups/accounts.ts';
 import { findGroup, findReplica } from '../state/queries.ts';
-import type { BrokerGroup, MetadataState, OperatorToken, Site, TierMember } from '../state/state.ts';
+import type { BrokerGroup, MetadataState } from '../state/state.ts';
+import type { TierBootstrap } from '../state/tier/tier.ts';
 import { FailoverSlots, Resyncs } from './admission.ts';
 import { CloseWatch } from './close-watch.ts';
 import { type ControlDispatcher, createControlDispatcher } from './control-dispatcher.ts';
@@ -46,12 +47,7 @@ export type CoordinatorOptions = {
   /** All voters with their sites. Once the tier is founded, they and `site` follow the replicated state. */
   readonly voters: readonly Voter[];
   /** The content of the tier's first command. This node proposes it if it becomes the leader of an empty tier. */
-  readonly bootstrap: {
-    readonly tierId: string;
-    readonly sites: readonly Site[];
-    readonly members: readonly TierMember[];
-    readonly token: OperatorToken;
-  };
+  readonly bootstrap: Omit<TierBootstrap, 'type'>;
   /** Prefix of record ids; random for each process, so that ids never repeat. */
   readonly idPrefix: string;
   readonly probeIntervalMs: number;

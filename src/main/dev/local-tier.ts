@@ -2,12 +2,14 @@
  * A local tier on loopback, with three nodes and two broker groups. Each group has three Redis servers, and
  * each IDC has one group's master.
  */
+
 import { randomBytes } from 'node:crypto';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { follow } from '../../cli/ask.ts';
 import { failureText } from '../../cli/outcome.ts';
+import { FEATURE_LEVEL } from '../../core/state/state-parts.ts';
 import { type AdminAnswer, AdminClient } from '../../sdk/admin-client.ts';
 import { ConfigurationError } from '../config.ts';
 import { Child, checkPortIsFree, findRedis, HOST, missingRedisText } from './processes.ts';
@@ -182,7 +184,7 @@ export class LocalTier {
     await this.#until(
       'the nodes have founded no tier',
       () => this.admin.call('upgrade', {}),
-      ({ finished, featureLevel }) => finished && featureLevel > 0,
+      ({ featureLevel }) => featureLevel === FEATURE_LEVEL,
     );
     await this.#until(
       'the nodes have no leader',

@@ -4,7 +4,7 @@ import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
 import { foundingMemberSchema, type MutableMetadata, operatorTokenSchema, siteSchema } from '../state.ts';
-import { nodeNameSchema, type Replicated, recordIdSchema } from '../state-parts.ts';
+import { featureLevelSchema, nodeNameSchema, type Replicated, recordIdSchema } from '../state-parts.ts';
 
 /** The first command of a tier: its id, its sites and nodes, and the first operator token. */
 const tierBootstrapSchema = z.strictObject({
@@ -13,8 +13,14 @@ const tierBootstrapSchema = z.strictObject({
   sites: z.array(siteSchema).min(1),
   members: z.array(foundingMemberSchema).min(1),
   token: operatorTokenSchema,
+  /** The feature level of the founding release. The logs of releases before 0.7.0 have none, and begin at level 0. */
+  level: featureLevelSchema.optional(),
+  /** Consumer groups must be declared before they read. */
+  refusesUndeclared: z.boolean().optional(),
+  /** Applications may use only the topics that they own or were granted. */
+  enforcesGrants: z.boolean().optional(),
 });
-type TierBootstrap = Replicated<typeof tierBootstrapSchema>;
+export type TierBootstrap = Replicated<typeof tierBootstrapSchema>;
 
 function tierBootstrap(store: MutableMetadata, command: TierBootstrap): Result<null> {
   if (store.tierId !== null)
@@ -44,6 +50,9 @@ function tierBootstrap(store: MutableMetadata, command: TierBootstrap): Result<n
   store.sites = sites;
   store.members = members;
   store.tokens.set(command.token.id, command.token);
+  store.featureLevel = command.level ?? store.featureLevel;
+  store.refusesUndeclared = command.refusesUndeclared ?? store.refusesUndeclared;
+  store.enforcesGrants = command.enforcesGrants ?? store.enforcesGrants;
   return accepted(null);
 }
 
