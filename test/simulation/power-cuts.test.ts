@@ -35,7 +35,6 @@ async function live(seed: number, [, group, change, master = {}, slaves = {}]: R
   const groups = [{ ...drawn.brokers.groups[0], policy: 'cross-idc', persistence: 'aof', ...group }];
   const plan = {
     ...drawn,
-    upgrade: 'first',
     brokers: { ...drawn.brokers, groups, lateShare: 0 },
     faults: [{ atMs: 1_000, after: null, strike: { brokers: cut } }],
   };

@@ -23,7 +23,6 @@ async function adopted() {
   const groups = plan.brokers.groups.slice(0, 1).map((one) => ({ ...one, ...terms }));
   const life = new Life({
     ...plan,
-    upgrade: 'first',
     brokers: { ...plan.brokers, groups, lateShare: 0, transferMs: 1, witnessReaches: true },
   });
   const [group] = life.tier.groups;

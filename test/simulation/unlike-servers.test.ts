@@ -5,7 +5,7 @@ import { Life } from './profiles/failover.ts';
 import { drawFailoverPlan } from './profiles/failover-plan.ts';
 import { WALL_ORIGIN_MS } from './world/node-clock.ts';
 
-function quietLife(upgrade: 'first' | undefined) {
+function quietLife() {
   const plan = drawFailoverPlan(1);
   const servers = ['idc-a', 'idc-a', 'idc-b'].map((site, position) => ({ id: `s${position + 1}`, site }));
   const groups = plan.brokers.groups
@@ -16,19 +16,17 @@ function quietLife(upgrade: 'first' | undefined) {
     );
   const life = new Life({
     ...plan,
-    upgrade,
     brokers: { ...plan.brokers, groups, lateShare: 0, transferMs: 1 },
   });
   const [group] = life.tier.groups;
   const [master, near, far] = group?.servers ?? [];
   assert.ok(group && master && near && far);
-  const refusalOfAdding = async (alignSettings: boolean): Promise<string> => {
+  const refusalOfAdding = async (): Promise<string> => {
     let said = '';
     const request = {
       type: 'addGroup',
       declaration: group.declaration,
       planOnly: false,
-      alignSettings,
       by: 'eve',
     } as const;
     life.insist(
@@ -45,16 +43,15 @@ function quietLife(upgrade: 'first' | undefined) {
   return { life, group, master, near, far, refusalOfAdding };
 }
 
-test('a fast clock and a server that could never join are refused; nothing is aligned during an upgrade', async () => {
-  const { master, near, refusalOfAdding } = quietLife(undefined);
+test('a fast clock and a server that could never join are refused', async () => {
+  const { master, near, refusalOfAdding } = quietLife();
   near.clockAheadMs = 60_000;
   master.version = '7.4.7';
-  assert.match(await refusalOfAdding(false), /s2: its clock is 60 s ahead.*s3: it could never join/);
-  assert.match(await refusalOfAdding(true), /pollux tier upgrade finish/);
+  assert.match(await refusalOfAdding(), /s2: its clock is 60 s ahead.*s3: it could never join/);
 });
 
 test('the alert about clocks names the server that is off, be it the master', async () => {
-  const { life, group, master, near } = quietLife(undefined);
+  const { life, group, master, near } = quietLife();
   const rightMs =
     WALL_ORIGIN_MS + life.world.nowMs - (master.process?.timeOfDayMs() ?? assert.fail('no master'));
   for (const server of group.servers) server.clockAheadMs = rightMs;
@@ -76,7 +73,7 @@ test('the alert about clocks names the server that is off, be it the master', as
 });
 
 test('in a rolling upgrade the oldest is promoted, and a server that cannot follow it is named', async () => {
-  const { life, group, master, near, far } = quietLife('first');
+  const { life, group, master, near, far } = quietLife();
   near.version = '7.4.7';
   far.version = '7.2.11';
   await life.adoptAll();

@@ -52,7 +52,6 @@ function lifeOf(seed: number, random: SeededRandom): Life {
   const brokers = { lateShare: 0, transferMs: 1, loadMs: 1, producers: 1, naiveWriters: 0, thinkMs: 200 };
   return new Life({
     ...plan,
-    upgrade: 'first',
     faults: [],
     weather: { loss: 0, duplication: 0, delayMs: 2, longDelayShare: 0, longDelayMs: 0 },
     brokers: {

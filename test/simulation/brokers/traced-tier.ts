@@ -74,7 +74,6 @@ export const planOf = ({ groups, sites }: Pick<Layout, 'groups' | 'sites'>): Fai
     thinkMs: 10,
     waitMs: 600,
   },
-  upgrade: 'first',
   faultsMs: 0,
   faults: [],
 });

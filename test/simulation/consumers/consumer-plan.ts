@@ -262,7 +262,6 @@ export function drawConsumerPlan(seed: number): ConsumerPlan {
   return consumerPlanSchema.parse({
     seed,
     ...tier,
-    upgrade: 'first',
     faultsMs,
     faults,
     topic,

@@ -99,7 +99,6 @@ export function drawQueueChangePlan(seed: number): ConsumerPlan {
     seed,
     ...tier,
     brokers: { ...tier.brokers, groups },
-    upgrade: 'first',
     faultsMs: FAULTS_MS,
     faults: drawFaults(dice, isFull),
     topic: { queuesPerGroup: within(dice, 1, 2), isOrdered, keepMs: 0 },

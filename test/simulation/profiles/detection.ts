@@ -218,7 +218,6 @@ function drawPlan(seed: number): Plan {
       naiveWriters: 0,
       thinkMs: THINK_MS[writes],
     },
-    upgrade: 'first',
     faults: episode === 'anyFaults' ? base.faults : [],
   });
 }

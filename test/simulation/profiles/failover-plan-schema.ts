@@ -148,7 +148,7 @@ export const failoverPlanSchema = z.strictObject({
   brokers: brokersSchema,
   faultsMs: durationMs,
   movesWithinMs: durationMs.optional(),
-  upgrade: z.union([z.literal('first'), durationMs]).optional(),
+  upgradeAtMs: durationMs.optional(),
   quietMs: durationMs.optional(),
   faults: z.array(strikeSchema),
 }) satisfies z.ZodType<FailoverPlan>;

@@ -33,9 +33,9 @@ export type FailoverPlan = {
   readonly faultsMs: number;
   /** How long a planned move may keep writes waiting; left out: it is not judged. */
   readonly movesWithinMs?: number | undefined;
-  /** When the feature level is raised: before any group is adopted, so long after faults began, or never. */
-  readonly upgrade?: 'first' | number | undefined;
-  /** How long an upgraded tier is left alone after the adoption, so that the first fault strikes a steady group. */
+  /** The tier is founded at the previous release's feature level, and raised this long after the faults began. */
+  readonly upgradeAtMs?: number | undefined;
+  /** How long the tier is left alone after the adoption, so that the first fault strikes a steady group. */
   readonly quietMs?: number | undefined;
   readonly faults: readonly PlannedStrike[];
 };
@@ -353,16 +353,13 @@ export function drawFailoverPlan(seed: number): FailoverPlan {
         timeFenceSeconds: fences.pick([1, 2, 3]),
       }),
     );
-  // Only in these runs is the upgrade finished from the start.
   if (seed % 4 === 1) strikes.push(...drawIdentityFaults(new Dice(streamsOf(seed)('identities')), FAULTS_MS));
   const power = new Dice(streamsOf(seed)('power cuts'));
   if (power.chance(0.15)) strikes.push(at(power.between(0, FAULTS_MS / 2), drawPowerCut(power)));
-  // Links are repaired only in a tier whose upgrade is finished.
   if (seed % 4 === 1) strikes.push(...drawForgetting(new Dice(streamsOf(seed)('firewall')), FAULTS_MS));
   const hands = new Dice(streamsOf(seed)('hands'));
   strikes.push(...drawOperatorActions(hands, FAULTS_MS - 2_500, hasPromise));
   strikes.push(...drawDrills(new Dice(streamsOf(seed)('drills')), FAULTS_MS - 4_000));
-  const isUpgraded = seed % 4 === 1 || seed % 8 === 2;
   const quiet = new Dice(streamsOf(seed)('quiet'));
   return {
     seed,
@@ -409,7 +406,12 @@ export function drawFailoverPlan(seed: number): FailoverPlan {
     },
     faultsMs: FAULTS_MS,
     faults: strikes.sort((one, other) => one.atMs - other.atMs),
-    ...(seed % 4 === 0 ? {} : { upgrade: isUpgraded ? 'first' : whole(dice.between(1, FAULTS_MS)) }),
     ...(quiet.chance(0.75) && { quietMs: whole(quiet.between(...QUIET_MS)) }),
   };
+}
+
+/** In a quarter of the runs, an operator finishes an upgrade while the faults last. */
+export function withUpgrade(plan: FailoverPlan): FailoverPlan {
+  const dice = new Dice(streamsOf(plan.seed)('upgrade'));
+  return dice.chance(0.25) ? { ...plan, upgradeAtMs: whole(dice.between(1, plan.faultsMs)) } : plan;
 }

@@ -16,7 +16,7 @@ import {
   topicName,
 } from '../../../src/core/primitives/identifiers.ts';
 import type { Refusal } from '../../../src/core/primitives/refusal.ts';
-import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
+import { BASE_LEVEL, FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { type BesideDriver, driversOf, Turns } from '../brokers/broker-drivers.ts';
 import type { Moment } from '../brokers/broker-plan.ts';
 import { BrokerTier, type TierGroup } from '../brokers/broker-tier.ts';
@@ -51,7 +51,7 @@ import { insist } from '../world/insist.ts';
 import type { TierSize } from '../world/places.ts';
 import { Violation } from '../world/violation.ts';
 import { World } from '../world/world.ts';
-import { drawFailoverPlan, type FailoverPlan } from './failover-plan.ts';
+import { drawFailoverPlan, type FailoverPlan, withUpgrade } from './failover-plan.ts';
 import { failoverPlanSchema } from './failover-plan-schema.ts';
 import type { LifeReport, OnNote, Profile } from './profile.ts';
 
@@ -81,7 +81,6 @@ export class Life {
   readonly strikes: Strikes;
   readonly turns = new Turns();
   readonly alerts = new AlertOracle(truthOf(this));
-  #isUpgraded = false;
 
   /** `watchers` look on beside the oracles. */
   constructor(
@@ -95,7 +94,7 @@ export class Life {
     const { size = 3, oracle = {}, besideDriver } = additions;
     const ofFailover: readonly BrokerOracle[] = [
       noLoss(facts),
-      lastCopies(facts, plan.faults.length === 1 && plan.upgrade === 'first'),
+      lastCopies(facts, plan.faults.length === 1),
       oneWritable(facts),
       committedFirst(facts),
       files(),
@@ -126,6 +125,7 @@ export class Life {
       seed: plan.seed,
       size,
       timing: plan.timing,
+      foundingLevel: plan.upgradeAtMs === undefined ? FEATURE_LEVEL : BASE_LEVEL,
       tickIntervalMs: plan.tickIntervalMs,
       weather: plan.weather,
       oracles: [
@@ -180,22 +180,16 @@ export class Life {
   }
 
   #finishUpgrade(): void {
-    this.insist({ type: 'propose', command: { type: 'tier.raiseLevel', level: FEATURE_LEVEL } }, () => {
-      this.#isUpgraded = true;
-    });
+    const command = { type: 'tier.raiseLevel', level: FEATURE_LEVEL } as const;
+    this.insist({ type: 'propose', command }, () => this.world.count('upgraded'));
   }
 
   async renewPasswords(): Promise<void> {
-    if (this.plan.upgrade === undefined) return;
     if (await this.world.runUntil(() => sharedPasswords(this.tier).length === 0, WHOLE_AGAIN_MS)) return;
     throw new Violation('each server has passwords of its own', sharedPasswords(this.tier).join('; '));
   }
 
   async adoptAll(): Promise<void> {
-    if (this.plan.upgrade === 'first') {
-      this.#finishUpgrade();
-      await this.world.runUntil(() => this.#isUpgraded, TAKEN_ON_MS);
-    }
     let declared = 0;
     const { groups } = this.tier;
     for (const { declaration } of groups) {
@@ -209,7 +203,7 @@ export class Life {
     const isDone = (): boolean => groups.every((group) => this.isWhole(group));
     if (!(await this.world.runUntil(isDone, TAKEN_ON_MS)))
       throw new Violation('a fit group is adopted', groups.map((group) => this.describe(group)).join('; '));
-    if (this.plan.upgrade === 'first') await this.world.run(this.plan.quietMs ?? 0);
+    await this.world.run(this.plan.quietMs ?? 0);
   }
 
   #addTopic(): void {
@@ -283,7 +277,8 @@ export class Life {
   }
 
   async liveThroughFaults(): Promise<void> {
-    if (typeof this.plan.upgrade === 'number') this.world.at(this.plan.upgrade, () => this.#finishUpgrade());
+    const { upgradeAtMs } = this.plan;
+    if (upgradeAtMs !== undefined) this.world.at(upgradeAtMs, () => this.#finishUpgrade());
     this.strikes.schedule(this.plan.faults);
     await this.world.run(this.plan.faultsMs);
     this.world.heal();
@@ -507,6 +502,7 @@ export const failover: Profile = {
     groupsMoved: 0.1,
     lossAccepted: 0.06,
     powerCut: 0.05,
+    upgraded: 0.1,
     leaders: 1.6,
     crash: 0.12,
     pause: 0.2,
@@ -514,7 +510,7 @@ export const failover: Profile = {
     handOver: 0.12,
   },
   prepare(seed) {
-    const plan = drawFailoverPlan(seed);
+    const plan = withUpgrade(drawFailoverPlan(seed));
     return { plan, live: (onNote) => live(plan, onNote) };
   },
   resume(written) {

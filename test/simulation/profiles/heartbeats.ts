@@ -16,7 +16,6 @@ import {
   siteName,
 } from '../../../src/core/primitives/identifiers.ts';
 import type { BrokerGroup } from '../../../src/core/state/state.ts';
-import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { HttpBrokers } from '../../../src/heartbeat/http-brokers.ts';
 import { Turns } from '../brokers/broker-drivers.ts';
 import {
@@ -112,8 +111,7 @@ class Run {
 
   async live(): Promise<LifeReport> {
     const world = this.#world;
-    const command = { type: 'tier.raiseLevel', level: FEATURE_LEVEL } as const;
-    insist(world, { type: 'propose', command }, () => this.#declare());
+    this.#declare();
     await this.#becomeWhole('a fit group is adopted');
     this.#broker(this.#group?.master).isCareless = this.#plan.hasCarelessAdapter;
     await this.#beginLie();

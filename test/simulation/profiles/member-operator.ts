@@ -5,7 +5,6 @@
  */
 import { must } from '../../../src/core/primitives/assert.ts';
 import type { NodeName } from '../../../src/core/primitives/identifiers.ts';
-import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import type { MemberOrder } from '../../../src/core/state/tier/member-plan.ts';
 import type { SimulatedNode } from '../world/simulated-node.ts';
 import type { World } from '../world/world.ts';
@@ -62,13 +61,6 @@ export class MemberOperator {
     const world = this.#world;
     const asked = (this.#dice.chance(0.5) ? world.leader() : null) ?? this.#anyNode();
     if (!asked.isRunning) return;
-    if (asked.loop().state().featureLevel < FEATURE_LEVEL) {
-      asked.request(
-        { type: 'propose', command: { type: 'tier.raiseLevel', level: FEATURE_LEVEL } },
-        () => undefined,
-      );
-      return;
-    }
     const order = this.#order(kind, world.node(name));
     const terms = { configured: [], allowOneSite: true, planOnly: false, by: 'operator' };
     asked.request({ type: 'changeMembers', order, ...terms }, (reply) => {

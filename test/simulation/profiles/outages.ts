@@ -305,7 +305,6 @@ function drawPlan(seed: number): Plan {
       naiveWriters: 0,
       thinkMs: 1_000,
     },
-    upgrade: 'first',
     quietMs: base.quietMs ?? 2_000,
     ...drawFaults(episode, new Dice(streamsOf(seed)('outages'))),
   });

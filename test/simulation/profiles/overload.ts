@@ -166,7 +166,6 @@ function drawPlan(seed: number): Plan {
     episode,
     timing: { ...base.timing, probeIntervalMs: PROBE_INTERVAL_MS, isWitnessLast: true },
     brokers: { ...base.brokers, ...brokers, groups, probeIntervalMs: PROBE_INTERVAL_MS },
-    upgrade: 'first',
     faults: [],
   });
 }

@@ -27,7 +27,6 @@ function drawPlan(seed: number): Plan {
   return planSchema.parse({
     ...base,
     brokers: { ...base.brokers, groups: [group], lateShare: 0, witnessReaches: true },
-    upgrade: 'first',
     faults: [],
     renamed: COMMANDS[seed % COMMANDS.length],
     victim: dice.pick(['master', 'slave']),

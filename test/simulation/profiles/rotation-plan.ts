@@ -113,7 +113,6 @@ export function drawRotationPlan(seed: number): RotationPlan {
       naiveWriters: 0,
       ...(isCalm && { ...calm, thinkMs: 160 }),
     },
-    upgrade: 'first',
     faultsMs: faults.length === 1 ? OUTAGE_MS : base.faultsMs,
     faults,
     isCalm,

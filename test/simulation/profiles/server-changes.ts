@@ -74,7 +74,6 @@ function drawPlan(seed: number): Plan {
       groups: [{ ...group, servers: [...group.servers, spare] }],
       ...(isCalm && calm),
     },
-    upgrade: 'first',
     faultsMs: isCalm ? CALM_MS : base.faultsMs,
     faults: isCalm
       ? []

@@ -58,7 +58,6 @@ function drawPlan(seed: number): Plan {
   return planSchema.parse({
     ...base,
     brokers: { ...base.brokers, groups: [group], lateShare: 0, witnessReaches: true },
-    upgrade: 'first',
     faultsMs: FAULTS_MS,
     faults: drawStrikes(dice),
     aheadMs: group.servers.map(() =>

@@ -1,7 +1,6 @@
 /** What all runs of the profile share: a founded tier of three nodes with its groups, and two spare machines. */
 import { must } from '../../../src/core/primitives/assert.ts';
 import { nodeName } from '../../../src/core/primitives/identifiers.ts';
-import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { driversOf, Turns } from '../brokers/broker-drivers.ts';
 import { BrokerTier } from '../brokers/broker-tier.ts';
 import { planOf } from '../brokers/traced-tier.ts';
@@ -77,7 +76,6 @@ export class Scene {
   async found(): Promise<void> {
     const { world, groups } = this;
     const node = world.node(SURVIVOR);
-    await order(world, node, { type: 'propose', command: { type: 'tier.raiseLevel', level: FEATURE_LEVEL } });
     for (const { model, writers } of groups) {
       await order(world, node, {
         type: 'addGroup',

@@ -4,7 +4,6 @@
  */
 import { unreachable } from '../../../src/core/primitives/assert.ts';
 import { epoch, type NodeName } from '../../../src/core/primitives/identifiers.ts';
-import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { loseDisk, putInOlderCopy } from './disk-losses.ts';
 import { type DiskTrouble, ORDINARY_WRITE_MS } from './disk-writer.ts';
 import { FAIR_WEATHER, type Weather } from './network.ts';
@@ -68,7 +67,7 @@ export type Fault =
     }
   /** The whole machine stands still, and its monotonic clock with it. */
   | { readonly kind: 'suspend'; readonly node: Victim; readonly forMs: number }
-  /** An operator finishes the upgrade and begins a restore, which lifts the terms of all nodes. */
+  /** An operator begins a restore, which lifts the terms of all nodes. */
   | { readonly kind: 'restore'; readonly node: Victim; readonly epoch: number }
   /** The next write takes so long, and all that time somebody asks the node for something. */
   | { readonly kind: 'flood'; readonly node: Victim; readonly everyMs: number; readonly stallMs: number };
@@ -188,9 +187,7 @@ function strike(world: World, fault: Strike, node: SimulatedNode): boolean {
 
 function beginRestore(fault: Extract<Fault, { kind: 'restore' }>, node: SimulatedNode): boolean {
   const begin = { type: 'restore.begin', epoch: epoch(fault.epoch), detail: '', by: '', wallMs: 0 } as const;
-  return node.request({ type: 'propose', command: { type: 'tier.raiseLevel', level: FEATURE_LEVEL } }, () =>
-    node.request({ type: 'propose', command: begin }, () => undefined),
-  );
+  return node.request({ type: 'propose', command: begin }, () => undefined);
 }
 
 function crash(

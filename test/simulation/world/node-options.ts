@@ -2,6 +2,7 @@
 
 import type { NodeOptions } from '../../../src/core/node/ports.ts';
 import type { RaftLimits, SnapshotMeta } from '../../../src/core/raft/types.ts';
+import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { ELECTION_DELAYS } from '../../../src/main/loop-options.ts';
 import type { Standing } from './places.ts';
 
@@ -21,10 +22,16 @@ export type TierTiming = {
   readonly snapshotSliceBytes?: number | undefined;
 };
 
+export type TierOptions = {
+  readonly timing: TierTiming;
+  /** The feature level at which the tier is founded. The default is the current one. */
+  readonly foundingLevel?: number | undefined;
+};
+
 export function nodeOptions(
   { node, site }: Standing,
   standings: readonly Standing[],
-  timing: TierTiming,
+  { timing, foundingLevel = FEATURE_LEVEL }: TierOptions,
   admission?: SnapshotMeta,
 ): NodeOptions {
   const { electionTimeoutMs, heartbeatIntervalMs, clockDriftRatio, limits } = timing;
@@ -55,6 +62,7 @@ export function nodeOptions(
           httpUrl: 'http://127.0.0.1:1',
         })),
         token: { id: `token-of-${node}`, sha256: 'a'.repeat(64), role: 'operator', createdWallMs: 0 },
+        level: foundingLevel,
       },
       idPrefix: node,
       probeIntervalMs: timing.probeIntervalMs,

@@ -152,7 +152,7 @@ export class SimulatedNode {
       this.#startLater();
       return;
     }
-    const options = nodeOptions(this.#standing, voters, this.#world.options.timing, admission);
+    const options = nodeOptions(this.#standing, voters, this.#world.options, admission);
     this.clock.restart(this.#random.next() * 1_000_000);
     const now = this.clock.now();
     const random = seededRandom(this.#random.integer(0, 2 ** 31));

@@ -14,20 +14,19 @@ import { EventQueue } from './event-queue.ts';
 import { type Fault, perform } from './faults.ts';
 import { Judge } from './judge.ts';
 import { FAIR_WEATHER, Network, type Weather } from './network.ts';
-import type { TierTiming } from './node-options.ts';
+import type { TierOptions } from './node-options.ts';
 import { STANDINGS, type Standing, type TierSize } from './places.ts';
 import type { SimulatedDisk } from './simulated-disk.ts';
 import { SimulatedNode } from './simulated-node.ts';
 import { type Streams, streamsOf } from './streams.ts';
 
-export type WorldOptions = {
+export type WorldOptions = TierOptions & {
   readonly seed: number;
   readonly size: TierSize;
   /** The nodes that found the tier, where members change. The other machines are spare. */
   readonly founders?: readonly NodeName[];
   /** What the founders' disks hold at the start. */
   readonly disk?: SimulatedDisk;
-  readonly timing: TierTiming;
   readonly tickIntervalMs: number;
   readonly weather?: Weather;
   readonly oracles: readonly Oracle[];

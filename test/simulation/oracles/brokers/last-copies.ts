@@ -8,8 +8,6 @@ import type { ModelServer } from '../../redis/model-server.ts';
 import { demand } from '../../world/violation.ts';
 import { type BrokerOracle, type Case, standingOf } from './broker-oracle.ts';
 
-/** From this feature level on a tier retains servers. */
-const RETAINING_LEVEL = 3;
 /** The pause between two checkpoints, a probe, and a commit. */
 const UNSEEN_MS = 1_500;
 
@@ -26,9 +24,6 @@ export function writesOn(servers: readonly ModelServer[]): ReadonlySet<string> {
 export function lastCopies(facts: Case, isCalm: boolean): BrokerOracle {
   const counts = { resumed: 0 };
   const judged = new Set<string>();
-  /** Promotions that a tier may have chosen before it could retain servers. */
-  const early = new Set<string>();
-  const unprotectedBelow = new Map<GroupKey, number>();
   const unproven = new Set<GroupKey>();
 
   /** Writes that went with the power are given up, and `no-loss.ts` demands all others of the new master. */
@@ -48,15 +43,12 @@ export function lastCopies(facts: Case, isCalm: boolean): BrokerOracle {
     }
   };
 
-  const look = ({ groups, history, featureLevel }: MetadataState): void => {
+  const look = ({ groups, history }: MetadataState): void => {
     for (const { key, phase, retained } of groups.values()) {
-      if (phase.kind === 'fencing' && featureLevel < RETAINING_LEVEL) early.add(phase.recordId);
       if (phase.kind !== 'promoting' || judged.has(phase.recordId)) continue;
       judged.add(phase.recordId);
-      const committed = facts.committed.of(key);
-      const isUnsafe = committed?.promotions.at(-1)?.unsafe === true;
+      const isUnsafe = facts.committed.of(key)?.promotions.at(-1)?.unsafe === true;
       const isUnknown = history.find(({ id }) => id === phase.recordId)?.loss.predictedBytes === null;
-      if (early.has(phase.recordId)) unprotectedBelow.set(key, committed?.givenUpBelow ?? 0);
       if (isUnsafe) unproven.add(key);
       else if (isUnknown) resumed(key, retained?.replicas ?? []);
     }
@@ -78,7 +70,7 @@ export function lastCopies(facts: Case, isCalm: boolean): BrokerOracle {
         for (const { key: id } of process.writes) {
           const write = facts.records.of(key).get(id);
           demand(
-            write === undefined || write.version < (unprotectedBelow.get(key) ?? 0) || elsewhere.has(id),
+            write === undefined || elsewhere.has(id),
             'the last copy of an acknowledged write is not overwritten',
             () => `${replica} alone holds ${id}, and begins a full resync`,
           );

@@ -1,4 +1,4 @@
-/** After an upgrade no password of pollux opens two servers, and the files of slaves hold what their memory holds. */
+/** No password of pollux opens two servers, and the files of slaves hold what their memory holds. */
 import type { BrokerTier } from '../../brokers/broker-tier.ts';
 import type { User } from '../../redis/access-list.ts';
 
