@@ -10,6 +10,7 @@
 import type { Observation, ProbeOutcome, ProbePace, ReplicaRef } from '../core/detection/evidence.ts';
 import type { WatchTarget } from '../core/leader/effects.ts';
 import type { BackgroundTimerPort, TimerPort } from '../core/node/ports.ts';
+import { pauseMs } from '../core/primitives/instant.ts';
 import type { RedisCommand, RedisConnection } from './connections.ts';
 import type { DialQueue } from './dial-queue.ts';
 import type { HostChecks, HostWatch } from './host-check.ts';
@@ -148,16 +149,17 @@ export class ServerWatcher {
   /** An action has changed the server. The rules expect a probe to show that within `probeIntervalMs`. */
   changed(isAttached: boolean): void {
     if (!this.#isSlow()) return;
-    if (isAttached) this.#awaitLink(this.#all.settings.probeIntervalMs);
+    if (isAttached) this.#awaitLink();
     else this.askAtOnce();
   }
 
   /** Probes with exponential backoff until the slave's link is up, or the periodic probes come sooner. */
-  #awaitLink(pauseMs: number): void {
+  #awaitLink(times = 1): void {
     this.askAtOnce();
-    if (pauseMs >= this.#intervalMs) return;
-    this.#all.ports.timers.after(pauseMs, () => {
-      if (this.#hasLostMaster) this.#awaitLink(2 * pauseMs);
+    const waitMs = pauseMs({ first: this.#all.settings.probeIntervalMs, longest: this.#intervalMs }, times);
+    if (waitMs >= this.#intervalMs) return;
+    this.#all.ports.timers.after(waitMs, () => {
+      if (this.#hasLostMaster) this.#awaitLink(times + 1);
       // Sentinel clients are told of a new master once its own report shows its slaves.
       else for (const other of this.#all.othersOf(this)) if (other.#connection !== null) other.#ask(null);
     });

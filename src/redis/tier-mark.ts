@@ -3,13 +3,10 @@
  * Each managed server has a disabled user, `pollux-tier-<id>`, that names its tier: the tier's mark. The tier gives
  * its probe connections the same name, so `CLIENT LIST` shows whether it is still running.
  *
- * A recovered or restored tier also leaves its rank, signed by an HMAC under the steering secret, in two further marks:
+ * A recovered or restored tier also leaves its rank, signed by an HMAC under the steering secret, in a further mark:
  *
  *   pollux-tier-<id>:<origin>:<epoch>:server:<signature>   bound: the signature also covers the group and the server
- *   pollux-tier-<id>:<origin>:<epoch>:<signature>          unbound: the only form that 0.5.0 writes and reads
- *
- * The unbound mark is still written, because the predecessor may run 0.5.0. Releases before 0.5.0 take both for marks
- * of another tier, and leave the server alone.
+ *   pollux-tier-<id>:<origin>:<epoch>:<signature>          unbound: left by 0.5.0 and 0.6.0, and only read
  */
 
 import { createHmac } from 'node:crypto';
@@ -57,7 +54,7 @@ export function ownMarks(
 ): readonly string[] {
   if (succession === undefined) return [tierMark(id)];
   const { rank } = succession;
-  return [tierMark(id), boundMark(steeringSecret, server, rank), unboundMark(steeringSecret, rank)];
+  return [tierMark(id), boundMark(steeringSecret, server, rank)];
 }
 
 /** The ranks that those marks prove on this server, the highest first. */
@@ -107,7 +104,7 @@ export const nameProbe = (tierId: string): RedisCommand => ['HELLO', '2', 'SETNA
 
 export type RecentProbe = {
   readonly address: string;
-  /** The mark of the probing node's tier. It is empty if the node runs an older release. */
+  /** The mark of the probing node's tier. It is empty if the connection has no name. */
   readonly name: string;
   /** The connection's last probe is less than this old. Redis counts idle time in whole seconds. */
   readonly withinMs: number;
@@ -131,8 +128,8 @@ export const addressesOfProbes = (probes: readonly RecentProbe[]): string =>
     .join(', ');
 
 /**
- * A refusal if the answer to `CLIENT LIST` shows probes of another pollux installation (tier). Probes of older
- * releases have no name, and count as another tier's.
+ * A refusal if the answer to `CLIENT LIST` shows probes of another pollux installation (tier). A probe without
+ * a name counts as another tier's.
  */
 export function refuseLivingTier(clientList: string, tierId: string): Stop | null {
   const probes = recentProbes(clientList).filter(({ name }) => name !== tierMark(tierId));

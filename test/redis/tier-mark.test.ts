@@ -36,11 +36,11 @@ test('marks that were copied to another server prove no rank there', () => {
     assert.deepEqual(provenRanks(SECRET, other, marks), []);
 });
 
-test('the mark of 0.5.0 is still read, and still written', () => {
+test('the mark of 0.5.0 is still read, but not written', () => {
   const released = 'pollux-tier-second:founded:200:00413188e0f961d3f141fafb2298e99b';
   const tier = tierOf('second', 200);
   assert.deepEqual(provenRanks(SECRET, SERVER, [tierMark('second'), released]), [tier.succession.rank]);
-  assert.ok(ownMarks(SECRET, SERVER, tier).includes(released));
+  assert.ok(!ownMarks(SECRET, SERVER, tier).includes(released));
 });
 
 test('a tier inherits the servers of its predecessors, also of one that its backup does not know', () => {

@@ -145,10 +145,7 @@ export const forbiddenBy = (findings: readonly AdoptionFinding[]) =>
     { field: 'master' },
   );
 
-/**
- * The settings with which a watch-only group is taken over. Undefined until an upgrade is finished: the Sentinels are
- * not recorded then, and the group keeps the settings that it has.
- */
+/** The settings with which a watch-only group is taken over from its Sentinels. */
 const takeoverTerms = ({ owner, labels, fromSentinels, access, ...declaration }: GroupDeclaration) =>
   fromSentinels && {
     terms: { ...settingsOf(declaration), owner, labels, fromSentinels, ...(access && { access }) },

@@ -217,7 +217,7 @@ export async function courseOf(
   unknownPeers: readonly AdoptionFinding[],
 ): Promise<Result<AdoptionContext>> {
   const { cluster, watchOnly } = order.terms;
-  const { groups, featureLevel } = ports.nodeApi.state();
+  const { groups } = ports.nodeApi.state();
   const existing = groups.get(groupKey(cluster, name));
   const watched = existing?.watchOnly === true && !watchOnly ? existing : null;
   const known = (watched?.replicas ?? []).map(({ site, endpoints, priority }) => ({
@@ -235,7 +235,7 @@ export async function courseOf(
   const found = serversOf(survey);
   const placed = watched === null ? placeServers(found, places, sayWhere) : accepted(known);
   if (!placed.ok) return placed;
-  const { terms, settings, findings } = termsOf({ order, name, survey, watched, featureLevel });
+  const { terms, settings, findings } = termsOf({ order, name, survey, watched });
   const declaration =
     watched === null ? declarationOf(terms, placed.value) : { ...watched, ...terms, preferredMaster: null };
   const ofServers =

@@ -3,13 +3,12 @@
  * existing watch-only group, the Sentinels' configuration, and the defaults.
  */
 
-import { commandFor } from '../primitives/command-line.ts';
 import { type GroupName, groupKey, groupName } from '../primitives/identifiers.ts';
 import { GROUP_DEFAULTS, LIMITS } from '../primitives/limits.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import { accessAfter } from '../state/groups/access-state.ts';
-import { checkMasterName, FROM_SENTINELS_LEVEL } from '../state/groups/from-sentinels.ts';
-import { BUSY_TIMEOUT_LEVEL, changeOf, type GroupSettings, settingsAfter } from '../state/groups/settings.ts';
+import { checkMasterName } from '../state/groups/from-sentinels.ts';
+import { changeOf, type GroupSettings, settingsAfter } from '../state/groups/settings.ts';
 import type { BrokerGroup } from '../state/state.ts';
 import type { AdoptionOrder, AdoptionPorts, AdoptionTerms, SentinelSetting } from './course.ts';
 import { type MasterSeen, SENTINEL_OPTIONS, type SentinelOption } from './sentinel-port.ts';
@@ -76,34 +75,13 @@ export async function nameFor(order: AdoptionOrder, ports: AdoptionPorts): Promi
   const { master, terms } = order;
   const found = terms.name === undefined ? await defaultName(order, ports) : accepted(terms.name);
   if (!found.ok) return found;
-  const { featureLevel, groups } = ports.nodeApi.state();
-  if (found.value !== master && featureLevel < FROM_SENTINELS_LEVEL) {
-    const why = `${master} would become group ${found.value}, and its clients would not find it. Run \`pollux tier upgrade finish\` first.`;
-    return refused('upgradeUnfinished', why, { field: 'master' });
-  }
+  const { groups } = ports.nodeApi.state();
   const named = { cluster: terms.cluster, name: found.value, fromSentinels: { name: master } };
   const free = checkMasterName(groups.values(), named);
   return free.ok ? found : refused(free.refusal.code, free.refusal.message, { field: 'master' });
 }
 
 const DOWN_AFTER = 'down-after-milliseconds';
-
-/**
- * The pollux setting that replaces `down-after-milliseconds`: the busy timeout. Until an upgrade is finished, the
- * detection time (`DETECTION`) is used instead.
- */
-const TIME_LIMIT = {
-  setting: 'patienceMs',
-  title: 'busy timeout',
-  shortestMs: LIMITS.shortestDetectionMs,
-  longestMs: LIMITS.longestBusyTimeoutMs,
-} as const;
-const DETECTION = {
-  setting: 'detectionMs',
-  title: 'detection',
-  shortestMs: LIMITS.probesPerDetection * LIMITS.shortestDetectionMs,
-  longestMs: LIMITS.longestDetectionMs,
-} as const;
 
 /**
  * What replaces each other Sentinel setting. The settings are still stored, so that `group release` can hand them back
@@ -144,7 +122,6 @@ type Sources = {
   readonly name: GroupName;
   readonly survey: SentinelSurvey;
   readonly watched: BrokerGroup | null;
-  readonly featureLevel: number;
 };
 
 const DEFAULTS: GroupSettings = GROUP_DEFAULTS;
@@ -156,24 +133,23 @@ const longestDownAfterMs = (sentinels: readonly Pick<MasterSeen, 'settings'>[]):
   );
 
 /**
- * Converts the Sentinels' `down-after-milliseconds` into the group's setting. If they disagree, the longest value wins,
- * so that pollux never fails over sooner than one of them would have.
+ * Converts the Sentinels' `down-after-milliseconds` into the group's busy timeout. If they disagree, the longest value
+ * wins, so that pollux never fails over sooner than one of them would have.
  */
-function carriedDownAfter({ order, survey, watched, featureLevel }: Sources) {
-  const { setting, title, shortestMs, longestMs } =
-    featureLevel < BUSY_TIMEOUT_LEVEL ? DETECTION : TIME_LIMIT;
+function carriedDownAfter({ order, survey, watched }: Sources) {
+  const { shortestDetectionMs: shortestMs, longestBusyTimeoutMs: longestMs } = LIMITS;
   const carried = (valueMs: number, why: string) => ({
-    change: { [setting]: valueMs },
-    becomes: `${title} ${valueMs} ms${why}`,
+    change: { patienceMs: valueMs },
+    becomes: `busy timeout ${valueMs} ms${why}`,
   });
-  const givenMs = order.terms[setting];
-  const ownMs = watched?.[setting];
+  const givenMs = order.terms.patienceMs;
+  const ownMs = watched?.patienceMs;
   if (givenMs !== undefined) return carried(givenMs, ', as the option says');
   // A watch-only group takes the Sentinels' current value, unless an operator has set its timeout to something else.
-  const unchosen = [DEFAULTS[setting], longestDownAfterMs(watched?.fromSentinels?.sentinels ?? [])];
+  const unchosen = [DEFAULTS.patienceMs, longestDownAfterMs(watched?.fromSentinels?.sentinels ?? [])];
   if (ownMs !== undefined && !unchosen.includes(ownMs)) return carried(ownMs, ', as the watched group has');
   const toldMs = longestDownAfterMs(survey.seen);
-  if (toldMs <= 0) return { change: {}, becomes: `the default ${title}` };
+  if (toldMs <= 0) return { change: {}, becomes: 'the default busy timeout' };
   if (toldMs < shortestMs) return carried(shortestMs, ', the least that a group can have');
   if (toldMs > longestMs) return carried(longestMs, ', the most that a group can have');
   return carried(toldMs, valuesOf(survey, DOWN_AFTER).length > 1 ? ', the longest of them' : '');
@@ -192,22 +168,10 @@ const scriptFindings = (settings: readonly SentinelSetting[]): AdoptionFinding[]
     }));
 
 /** Reports the operator's options that cannot be applied. */
-function optionFindings({ order, watched, featureLevel }: Sources, terms: AdoptionTerms): AdoptionFinding[] {
-  const messages: string[] = [];
-  if (terms.watchOnly && order.alignSettings === true)
-    messages.push('Watching changes no server. Give --align-settings when you take the group over.');
-  if (order.terms.patienceMs !== undefined && featureLevel < BUSY_TIMEOUT_LEVEL)
-    messages.push('Run `pollux tier upgrade finish` before you give --busy-timeout.');
-  if (watched !== null && featureLevel < FROM_SENTINELS_LEVEL) {
-    const changed = Object.entries({ ...terms, watchOnly: true })
-      .filter(([name, value]) => JSON.stringify(value) !== JSON.stringify(Reflect.get(watched, name)))
-      .map(([name]) => name);
-    if (changed.length > 0)
-      messages.push(
-        `The watched group differs in ${changed.join(', ')}. First run \`pollux tier upgrade finish\`, or \`${commandFor(watched, 'group release')}\`, which changes no server.`,
-      );
-  }
-  return messages.map((message) => ({ code: 'optionRefused', message, forbids: 'everything' }));
+function optionFindings({ terms, alignSettings }: AdoptionOrder): AdoptionFinding[] {
+  if (!terms.watchOnly || alignSettings !== true) return [];
+  const message = 'Watching changes no server. Give --align-settings when you take the group over.';
+  return [{ code: 'optionRefused', message, forbids: 'everything' }];
 }
 
 export function termsOf(sources: Sources): {
@@ -215,7 +179,7 @@ export function termsOf(sources: Sources): {
   readonly settings: SentinelSetting[];
   readonly findings: readonly AdoptionFinding[];
 } {
-  const { order, name, survey, watched, featureLevel } = sources;
+  const { order, name, survey, watched } = sources;
   const { cluster, watchOnly, owner, labels } = order.terms;
   const downAfter = carriedDownAfter(sources);
   const sentinels = survey.seen.map(({ sentinel: { address }, quorum, settings }) => ({
@@ -233,7 +197,7 @@ export function termsOf(sources: Sources): {
     ...(order.accessFor && {
       access: accessAfter(watched?.access, order.accessFor(groupKey(cluster, name))),
     }),
-    ...(featureLevel >= FROM_SENTINELS_LEVEL && { fromSentinels: { name: order.master, sentinels } }),
+    fromSentinels: { name: order.master, sentinels },
   };
   const becomes = { ...REPLACEMENTS, [DOWN_AFTER]: downAfter.becomes };
   const settings = (['quorum', ...SENTINEL_OPTIONS] as const)
@@ -242,6 +206,6 @@ export function termsOf(sources: Sources): {
   return {
     terms,
     settings: [...settings, ...UNREADABLE],
-    findings: [...(watchOnly ? [] : scriptFindings(settings)), ...optionFindings(sources, terms)],
+    findings: [...(watchOnly ? [] : scriptFindings(settings)), ...optionFindings(order)],
   };
 }

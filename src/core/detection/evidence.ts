@@ -89,10 +89,7 @@ const diskSchema = z.object({
   appendOnlyFile: appendOnlyFileSchema.nullable(),
 });
 
-/**
- * Facts about a server's data that help an operator choose a master. They must not contain a bigint, because nodes of
- * an earlier release print them as plain JSON.
- */
+/** Facts about a server's data that help an operator choose a master. */
 const holdingsSchema = z.object({
   keys: z.number(),
   /** The time of the last save, in ISO 8601. Null if the server has not saved since it started. */
@@ -134,10 +131,7 @@ export const serverReportSchema = z.object({
     })
     .nullable(),
   connectedSlaves: countSchema,
-  /**
-   * Master only: the number of slaves that count towards `min-replicas-to-write`, if that is set. Older nodes send
-   * none.
-   */
+  /** Master only: the number of slaves that count towards `min-replicas-to-write`, if that is set. */
   goodSlaves: countSchema.optional(),
   /** Master only: how many commands it has refused at `maxmemory`, if any. Only probes fill this field in. */
   outOfMemoryErrors: countSchema.optional(),
@@ -145,17 +139,14 @@ export const serverReportSchema = z.object({
   refusedWrites: countSchema.optional(),
   /** Master only: how many new connections it has accepted and rejected. Only probes fill this field in. */
   connections: z.object({ accepted: countSchema, refused: countSchema }).optional(),
-  /**
-   * Redis master only: the slaves that `WAIT` counts, each with the bytes that it has not acknowledged yet. Nodes before
-   * 0.5.0 send none.
-   */
+  /** Redis master only: the slaves that `WAIT` counts, each with the bytes that it has not acknowledged yet. */
   slaveLags: z
     .array(z.object({ address: z.string(), bytes: countSchema }))
     .max(LIMITS.replicasPerGroup)
     .optional(),
   /** How often this process was told to change a setting or a user. Only some probes fill this field in. */
   changeCount: countSchema.optional(),
-  /** The server's version, clock and priority. Redis only. Nodes of the first release send none. */
+  /** The server's version, clock and priority. Redis only. */
   traits: serverTraitsSchema.optional(),
   /** The epoch that the server itself claims, for kinds of broker that know one (HTTP). Null for Redis. */
   epoch: z.number().nullable(),
@@ -165,7 +156,7 @@ export const serverReportSchema = z.object({
   impossible: impossibilitySchema.optional(),
   /**
    * What the server holds, to help an operator choose between servers. Only from a slave that has no link to a master
-   * and is not loading. Nodes of the first release send none.
+   * and is not loading.
    */
   holds: holdingsSchema.optional(),
   /** Redis only: the figures that are compared with the checkpoint after a restart. */

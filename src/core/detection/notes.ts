@@ -3,7 +3,7 @@
  * rarer its lines become, so that a flapping network does not flood the replicated log. Each line counts the rounds
  * that were skipped before it. The node's own log has every round.
  */
-import type { Instant } from '../primitives/instant.ts';
+import { type Instant, pauseMs } from '../primitives/instant.ts';
 
 /** The wait before the second line, for the same outcome and for a different one. It doubles with each further line. */
 const NEXT_LINE_MS = { same: 10_000, other: 1_000 } as const;
@@ -31,7 +31,7 @@ export function isTurn<Outcome extends string>(
 ): boolean {
   if (!doubt.named.has(outcome)) return true;
   const firstMs = doubt.outcome === outcome ? NEXT_LINE_MS.same : NEXT_LINE_MS.other;
-  const waitMs = Math.min(LONGEST_WAIT_MS, firstMs * 2 ** Math.max(0, doubt.lines - 1));
+  const waitMs = pauseMs({ first: firstMs, longest: LONGEST_WAIT_MS }, doubt.lines);
   return now.monotonicMs - doubt.atMs >= waitMs;
 }
 

@@ -3,6 +3,8 @@
  * The classes are generic, because Redis servers and RocketMQ brokers are named differently and give different signs of
  * life.
  */
+
+import { BoundedMap } from '../primitives/bounded-map.ts';
 import type { NodeName, Term } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
@@ -47,7 +49,7 @@ export class ObserverReports<Ref, Said> {
   }
 
   record(node: NodeName, told: Iterable<Told<Ref, Said>>, { monotonicMs }: Instant): void {
-    const rows = this.#seen.get(node) ?? new Map<string, Seen<Ref, Said>>();
+    const rows = this.#seen.get(node) ?? new BoundedMap<string, Seen<Ref, Said>>(this.#rules.serversKept);
     this.#seen.set(node, rows);
     // Reports of changes may have been lost while the node was silent.
     if (this.silentForMs(node, monotonicMs) >= PEER_SILENT_MS)
@@ -55,11 +57,7 @@ export class ObserverReports<Ref, Said> {
     this.#toldMs.set(node, monotonicMs);
     for (const { ref, said, ageMs, holds = false, isFlowing = false } of told) {
       const key = this.#rules.keyOf(ref);
-      rows.delete(key);
       rows.set(key, { node, ref, said, seenMs: monotonicMs - ageMs, holds, isFlowing });
-      if (rows.size <= this.#rules.serversKept) continue;
-      const [oldest] = rows.keys();
-      if (oldest !== undefined) rows.delete(oldest);
     }
   }
 

@@ -161,7 +161,7 @@ function word(input: ProbeReportInput): Word {
   const outcome = input.freshProbe.outcome;
   const unable =
     outcome.kind === 'answered' || outcome.kind === 'answeredError' ? judgeInability(input) : null;
-  // The master answers, but cannot take writes. That is reported as `silence`, because older nodes know no other ground
+  // The master answers, but cannot take writes. That is reported as `silence`, which is the only ground
   // for a process that is still running.
   if (unable !== null) return { verdict: 'dead', ground: 'silence', detail: unable.detail };
   if (wasNotAsked(outcome))

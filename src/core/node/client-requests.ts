@@ -85,7 +85,7 @@ export function handleRequest(
       return;
     case 'removeGroup':
       // The removal is committed first. The servers that can be reached are then restored as ordinary Redis servers.
-      context.emit({ kind: 'propose', command: removalOf(context, request.group, now), requester });
+      context.emit({ kind: 'propose', command: removalOf(request.group, now), requester });
       return;
     case 'assess':
       context.emit({ kind: 'reply', requester, reply: assess(context, request.group, now) });

@@ -42,33 +42,6 @@ import {
 } from './holdings.ts';
 import { judgeRestart } from './restart.ts';
 
-/** Whether `other` may hold data that `furthest` lacks, although its offset is not higher. */
-function mayHoldMore({ report: other }: ServerRead, { report: furthest }: ServerRead): boolean {
-  if (other.loading) return true;
-  if (other.offset === furthest.offset) return other.offset === 0n || other.lineage !== furthest.lineage;
-  return other.offset === 0n && (other.holds?.keys ?? 0) > 0;
-}
-
-/**
- * The servers among which an operator must choose, because none counts for a proof and their offsets do not show which
- * holds the most. Empty if one server is clearly ahead.
- *
- * A server that boots from its append-only file starts a new stream at offset 0, however much it holds. So after a
- * power cut, a server that has everything may look like one that has nothing. Until an upgrade is finished, pollux
- * overwrites all servers but the chosen one, so it must not choose by itself.
- */
-export function notToldApart(reads: readonly ServerRead[]): readonly ServerRead[] {
-  const [furthest, ...others] = reads
-    .filter(({ report }) => report.follows?.syncing !== true)
-    .sort(({ report: one }, { report: other }) => {
-      if (one.loading !== other.loading) return one.loading ? 1 : -1;
-      return one.offset === other.offset ? 0 : one.offset > other.offset ? -1 : 1;
-    });
-  if (furthest === undefined) return [];
-  const rivals = others.filter((other) => mayHoldMore(other, furthest));
-  return rivals.length === 0 ? [] : [furthest, ...rivals];
-}
-
 type Fit = { readonly replica: Replica; readonly read: ServerRead };
 type Pick = { readonly fit: Fit | null; readonly shortfall: string | null };
 
@@ -139,13 +112,10 @@ function chooseFirstMaster(input: CandidateInput, phase: Fencing): PromotionChoi
     .filter((replica) => !fits.some((fit) => fit.replica.id === replica.id))
     .map((replica) => replica.id);
   // If an operator names a master among servers with different histories, that choice is not proven.
-  const overruled =
-    phase.unsafe && input.canRetain === true && picked.fit !== null
-      ? mayHoldMoreThan(group, picked.fit.read, reads)
-      : [];
+  const overruled = phase.unsafe && picked.fit !== null ? mayHoldMoreThan(group, picked.fit.read, reads) : [];
   const doubt = overruled.length > 0 ? `${overruled.join(', ')} may hold more` : null;
   const shortfall = missing.length > 0 ? `not read: ${missing.join(', ')}` : (picked.shortfall ?? doubt);
-  const forced = phase.unsafe && collectionOver ? bestUnproven(input, phase, null) : null;
+  const forced = phase.unsafe && collectionOver ? bestUnproven(input, phase) : null;
   const chosen =
     shortfall === null ? picked.fit : (fits.filter(isComplete).find(({ read }) => read === forced) ?? null);
   const candidates: HistoryCandidate[] = fits.map(({ replica, read }) => ({
@@ -400,20 +370,10 @@ const notRead = (replica: ReplicaId, site: SiteName): HistoryCandidate => ({
   detail: 'not read: it has not answered',
 });
 
-/**
- * The server to promote once an operator has accepted the loss: the named one, or else the one that loses least.
- * Without `canRetain` the other servers will be overwritten. Then a server that counts for the proof is preferred, and
- * none is chosen if the offsets do not show which holds the most.
- */
-function bestUnproven(
-  { group, reads, canRetain = false }: CandidateInput,
-  phase: Fencing,
-  counted: CountedRead | null,
-): ServerRead | null {
-  if (!canRetain && counted !== null) return counted;
+/** The server to promote once an operator has accepted the loss: the named one, or else the one that loses least. */
+function bestUnproven({ group, reads }: CandidateInput, phase: Fencing): ServerRead | null {
   if (phase.preferred !== null)
     return reads.filter(isAtRest).find((read) => read.replica === phase.preferred) ?? null;
-  if (!canRetain && notToldApart(reads).length > 0) return null;
   const best = leastLoss(group, reads);
   return best === null || reasonToName(group, best, reads) !== null ? null : best;
 }
@@ -423,12 +383,11 @@ function bestUnproven(
  * an accepted loss, that is every such server. Otherwise it is only those already retained or listed in `further`.
  */
 function retainedAfter(
-  { group, reads, canRetain }: CandidateInput,
+  { group, reads }: CandidateInput,
   chosen: ServerRead,
   ground: Ground,
   further: readonly ReplicaId[] = [],
 ): ReplicaId[] {
-  if (canRetain !== true) return [];
   const isForced = group.phase.kind === 'fencing' && group.phase.unsafe;
   const acceptsLoss = ground === 'unsafe' || (ground === 'async' && isForced);
   const named = [...retainedOf(group), ...further];
@@ -530,7 +489,7 @@ function resume(input: CandidateInput, phase: Fencing, judged: Judged): Promotio
  * Handles a choice that is not proven lossless: promotes if an operator has accepted the loss, and declines otherwise.
  */
 function force(input: CandidateInput, phase: Fencing, judged: Judged): PromotionChoice {
-  const read = phase.unsafe && input.collectionOver ? bestUnproven(input, phase, judged.best) : null;
+  const read = phase.unsafe && input.collectionOver ? bestUnproven(input, phase) : null;
   return read === null ? decline(input, judged) : promote(input, judged, read, 'unsafe');
 }
 

@@ -31,11 +31,6 @@ export type CandidateInput = {
   readonly closedSites?: ReadonlySet<SiteName>;
   /** Every reachable server was read, or the time for that is over, so do not wait for a better choice. */
   readonly collectionOver: boolean;
-  /**
-   * Whether servers that may hold more data than the new master can be kept fenced, with their data. That needs a
-   * finished upgrade; until then, all but the chosen server are overwritten.
-   */
-  readonly canRetain?: boolean;
   readonly whyUnread?: WhyUnread;
 };
 

@@ -141,10 +141,7 @@ const controlActionSchema = z.discriminatedUnion('kind', [
     expectedIncarnation: incarnationSchema,
     members: membersSchema,
     producer: producerGrantSchema.nullable(),
-    /**
-     * Set `min-replicas-to-write` only once enough slaves are attached, or after a short wait. Older nodes set it at
-     * once.
-     */
+    /** Set `min-replicas-to-write` only once enough slaves are attached, or after a short wait. */
     awaitsJoiner: z.literal(true).optional(),
   }),
   /** Makes the server follow `masterAddress`, logging in there as this replica's own replication user. */
@@ -177,7 +174,7 @@ const controlActionSchema = z.discriminatedUnion('kind', [
     proveWritable: z.boolean().exactOptional(),
     /** On a managed Redis server: read only its report, and the version of the sync set whose producers it admits. */
     readGrant: z.literal(true).optional(),
-    /** The servers of the inspected server's group, which it must be able to follow. Older nodes ignore them. */
+    /** The servers of the inspected server's group, which it must be able to follow. */
     servers: z.array(declaredServerSchema).max(LIMITS.replicasPerGroup).optional(),
     /** Settings and users of the master to apply to the server first, in memory, because an operator asked for that. */
     carry: carrySchema.optional(),
@@ -268,10 +265,8 @@ const serverCheckSchema = z.object({
   administrators: z.array(z.string()).max(LIMITS.administratorsPerCheck),
   /** The revision of the group's users that was applied before the server was read. Left out if applying it failed. */
   usersRevision: countSchema.optional(),
-  /** How many commands this process has refused with OOM. Only leaders before 0.5.0 read this field. */
-  outOfMemoryErrors: countSchema.optional(),
   /** How often this process was told to change a setting or a user. */
-  changeCount: countSchema.optional(),
+  changeCount: countSchema,
   /** How often this process was asked to rewrite its configuration file. */
   fileWrites: countSchema,
   /** This check rewrote the file. */

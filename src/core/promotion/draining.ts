@@ -10,7 +10,6 @@ import {
   type ReplicaId,
   type SiteName,
 } from '../primitives/identifiers.ts';
-import { SERVER_CHANGES_LEVEL } from '../state/groups/server-change-state.ts';
 import { whyIrremovable } from '../state/groups/server-changes.ts';
 import { activeSyncSet, findReplica, isNamedByRules, masterOf } from '../state/queries.ts';
 import { masterBrokerOf, wasNeverMastered } from '../state/rocketmq/broker-set-queries.ts';
@@ -97,21 +96,15 @@ function* needsOfNodes(
   else if (!others.includes(leader)) yield passingNeed(`${leader} still leads the nodes`);
 }
 
-function needInIdc(
-  state: MetadataState,
-  group: BrokerGroup,
-  replica: Replica,
-  { reportOf }: Seen,
-): Need | null {
+function needInIdc(group: BrokerGroup, replica: Replica, { reportOf }: Seen): Need | null {
   const { id, site, drainedBy, leaving } = replica;
   if (group.watchOnly)
     return lastingNeed(`pollux only watches ${id}. Take it out with the tool that controls it`);
   if (id !== group.master && (drainedBy ?? leaving) !== undefined)
     return needOfReplica(group, replica, reportOf(group.key, id));
   if (id !== group.master && !isNamedByRules(group, id)) return null;
-  const first = state.featureLevel < SERVER_CHANGES_LEVEL ? 'pollux tier upgrade finish, then ' : '';
   return lastingNeed(
-    `${id} is ${id === group.master ? 'the master' : 'in the sync set'}. Run: ${first}${commandLine('idc evacuate', [site])}`,
+    `${id} is ${id === group.master ? 'the master' : 'in the sync set'}. Run: ${commandLine('idc evacuate', [site])}`,
   );
 }
 
@@ -150,7 +143,7 @@ export function* needsOfIdc(state: MetadataState, idc: SiteName, seen: Seen): Ge
   yield* needsOfNodes(state, idc, seen);
   for (const group of state.groups.values()) {
     for (const replica of group.replicas) {
-      const need = replica.site === idc ? needInIdc(state, group, replica, seen) : null;
+      const need = replica.site === idc ? needInIdc(group, replica, seen) : null;
       if (need !== null) yield { ...need, message: `${group.key}: ${need.message}` };
     }
     yield null;

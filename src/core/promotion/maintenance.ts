@@ -17,9 +17,6 @@ import {
 } from '../state/state-parts.ts';
 import { programsReadSchema } from './programs.ts';
 
-/** The feature level from which maintenance actions may be sent. Older nodes do not know them. */
-export const MAINTENANCE_LEVEL = 3;
-
 const taskSchema = z.discriminatedUnion('kind', [
   /** Reads one end of the replication link of `slave`: the slave itself, or the server that it follows. */
   z.object({ kind: z.literal('readLink'), slave: replicaIdSchema }),
@@ -33,7 +30,7 @@ const taskSchema = z.discriminatedUnion('kind', [
     expectedIncarnation: incarnationSchema,
     upstreamAddress: addressSchema,
   }),
-  /** Reads the IP addresses of a server's replication links. This task and the next two need feature level 9. */
+  /** Reads the IP addresses of a server's replication links. */
   z.object({ kind: z.literal('readAddresses') }),
   /** On a master: delays writes for the moment that a slave needs to reconnect. */
   z.object({ kind: z.literal('holdWrites') }),
@@ -45,7 +42,7 @@ const taskSchema = z.discriminatedUnion('kind', [
   }),
   /** On a master, before and after a planned move. `withReceivers` also lists its connections, which is expensive. */
   z.object({ kind: z.literal('readPrograms'), withReceivers: z.boolean() }),
-  /** On a master that answers BUSY: kills its script or function, unless that has written. From feature level 4. */
+  /** On a master that answers BUSY: kills its script or function, unless that has written. */
   z.object({ kind: z.literal('endScript') }),
   /**
    * Leaves the server with ACL users for exactly these readers (outside replicas, backups and exporters). A master

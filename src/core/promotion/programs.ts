@@ -7,9 +7,6 @@ import type { Message } from '../detection/message-parts.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { countSchema } from '../state/state-parts.ts';
 
-/** The feature level from which the task `readPrograms` may be sent. Older nodes do not know it. */
-export const PROGRAMS_LEVEL = 4;
-
 /**
  * Errors that applications may get from a new master, because Redis does not replicate scripts, memory limits or users.
  */
@@ -65,8 +62,7 @@ export const programsReadSchema = z.object({
   kind: z.literal('programsRead'),
   /** Error replies since the server started, by error code. */
   errors: z.record(z.string(), countSchema),
-  /** Nodes before 0.4.0 omit this field. */
-  denials: denialsSchema.optional(),
+  denials: denialsSchema,
   cachedScripts: countSchema,
   isNearlyFull: z.boolean(),
   receivers: z.array(receiverSchema).max(LIMITS.receiversPerMove),

@@ -43,7 +43,7 @@ const isAway = (group: BrokerGroup, id: ReplicaId): boolean => {
   return replica !== null && isAwaySinceRestore(group, replica);
 };
 
-/** Where a restored group's first master took over. A tier below feature level 11 knows only its latest promotion. */
+/** Where a restored group's first master took over. A group that a release before 0.6.0 restored has only its latest promotion on record. */
 function restoreCutOf({ restoreCut, retained, epoch }: BrokerGroup): BrokerGroup['restoreCut'] {
   return restoreCut ?? (retained && { epoch, cutLineage: retained.cutLineage, cut: retained.cut });
 }

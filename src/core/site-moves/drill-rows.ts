@@ -4,22 +4,20 @@
 
 import type { Context } from '../leader/context.ts';
 import type { PlannedMove } from '../leader/group-run.ts';
-import type { Instant } from '../primitives/instant.ts';
+import { type Instant, pauseMs } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { unmeasuredMoveDetail } from '../primitives/stored-details.ts';
 import {
   type Drill,
   type DrillMove,
-  MOVE_PROBES_LEVEL,
   type Movable,
   movableKey,
   type ProbedGap,
 } from '../state/site-moves/drill-state.ts';
-import { ROTATIONS_LEVEL } from '../state/state-parts.ts';
 import type { ProbedGaps } from './probed-gaps.ts';
 
 /** The pause before the second attempt to move a group. Each further pause is twice as long. */
-const FIRST_RETRY_MS = 1_000;
+const RETRY_MS = { first: 1_000, longest: 16_000 } as const;
 /** A change to a row that is not applied within this time is proposed again. */
 const NOTE_TIMEOUT_MS = 2_000;
 /** A row shows what it waits for once the wait has lasted this long, and is updated at most this often. */
@@ -133,7 +131,7 @@ export class DrillRows {
   /** Ends the row once its new master takes writes. The row fails if it takes none in time. */
   finish(drill: Drill, move: DrillMove, arrival: Arrival, now: Instant): void {
     const { to, detail, epoch, writableWithinMs } = arrival;
-    if (move.state !== 'moving' || this.#context.state().featureLevel < MOVE_PROBES_LEVEL) {
+    if (move.state !== 'moving') {
       this.note(drill, move, { state: 'moved', to, detail }, now);
       return;
     }
@@ -174,8 +172,7 @@ export class DrillRows {
    */
   noteFailure(drill: Drill, move: DrillMove, why: string, now: Instant, kept = move.attempts): void {
     const isLast = move.attempts >= LIMITS.drillAttempts;
-    const pauseMs = FIRST_RETRY_MS * 2 ** Math.max(0, move.attempts - 1);
-    this.of(move).notBeforeMs = now.monotonicMs + pauseMs;
+    this.of(move).notBeforeMs = now.monotonicMs + pauseMs(RETRY_MS, move.attempts);
     const state = isLast ? 'failed' : 'waiting';
     this.note(drill, { ...move, attempts: kept }, { state, attempts: move.attempts, detail: why }, now);
     this.#context.log('warn', 'drill.moveFailed', { group: move.group, attempts: move.attempts, why });
@@ -189,7 +186,6 @@ export class DrillRows {
     if (state === 'waiting' && change.state === 'moving') progress.proposedAttempt = attempts + 1;
     // Another leader began this attempt, so it is unknown how long writes were held.
     if (state === 'moving' && progress.proposedAttempt !== attempts) progress.heldMs = null;
-    const isReported = this.#context.state().featureLevel >= ROTATIONS_LEVEL;
     this.#context.emit({
       kind: 'propose',
       command: {
@@ -203,7 +199,7 @@ export class DrillRows {
         epoch,
         ...change,
         ...(isBrokerSet && { isBrokerSet }),
-        ...(isReported && { heldMs: heldSoFarMs(progress, now) }),
+        heldMs: heldSoFarMs(progress, now),
         wallMs: now.wallMs,
       },
       requester: null,

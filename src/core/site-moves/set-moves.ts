@@ -24,7 +24,6 @@ import { predictWrites, withElected } from '../state/rocketmq/predictions.ts';
 import { formerMasterOf, movableSet, standingOfSet } from '../state/site-moves/drill-queries.ts';
 import { type Drill, type DrillMove, movableKey } from '../state/site-moves/drill-state.ts';
 import type { MetadataState } from '../state/state.ts';
-import { GOVERNANCE_LEVEL } from '../state/state-parts.ts';
 import { type DrillRows, requesterOf } from './drill-rows.ts';
 import { hasTopicElsewhere } from './set-redirects.ts';
 
@@ -209,8 +208,7 @@ export class SetMoves {
     if (known?.attempt === attempts) return known.untilMs;
     const state = this.#context.state();
     const { clientPollMs = 0 } = this.#context.options;
-    const waits =
-      clientPollMs > 0 && state.featureLevel >= GOVERNANCE_LEVEL && hasTopicElsewhere(state, set.name);
+    const waits = clientPollMs > 0 && hasTopicElsewhere(state, set.name);
     const untilMs = now.monotonicMs + (waits ? clientPollMs + LIMITS.rocketmqPollSlackMs : 0);
     this.#drains.set(set.key, { attempt: attempts, untilMs });
     return untilMs;

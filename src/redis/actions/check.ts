@@ -51,18 +51,10 @@ import { closeRoomLeftOpen } from './room.ts';
  */
 const WRITES_FILE = ['cmdstat_config|rewrite', 'cmdstat_acl|save'] as const;
 
-/** Reads the server's counts of file rewrites and OOM errors. `CONFIG RESETSTAT` resets them to 0. */
-async function readCounters(
-  session: ControlConnection,
-): Promise<ActionStep<Pick<ServerCheck, 'fileWrites' | 'outOfMemoryErrors'>>> {
-  const fields = await session.info(['commandstats', 'errorstats']);
-  if (!fields.ok) return fields;
-  const counter = (name: string): number => counterField(fields.value, name);
-  const fileWrites = sum(WRITES_FILE.map(counter));
-  return taken({
-    fileWrites,
-    outOfMemoryErrors: counter('errorstat_OOM'),
-  });
+/** Reads the server's count of file rewrites. `CONFIG RESETSTAT` resets it to 0. */
+async function readFileWrites(session: ControlConnection): Promise<ActionStep<number>> {
+  const fields = await session.info(['commandstats']);
+  return fields.ok ? taken(sum(WRITES_FILE.map((name) => counterField(fields.value, name)))) : fields;
 }
 
 type Check = Extract<ControlAction, { kind: 'check' }>;
@@ -319,7 +311,7 @@ export async function check(context: ActionContext, action: Check): Promise<Cont
   const findings = [...renewed.value.findings, ...(await repair(session, deviations.value))];
   const latest = await withLateEvictions(session, action, reading.value.profile, findings);
   if (!latest.ok) return failed(latest);
-  const [before] = await Promise.all([readCounters(session), tryNeededCommands(session)]);
+  const [before] = await Promise.all([readFileWrites(session), tryNeededCommands(session)]);
   if (!before.ok) return failed(before);
   const found = {
     profile: latest.value,
@@ -327,7 +319,7 @@ export async function check(context: ActionContext, action: Check): Promise<Cont
     usersRevision: renewed.value.revision ?? undefined,
     findings,
     administrators: administrators.value,
-    ...before.value,
+    fileWrites: before.value,
     fileWritten: false,
   };
   const follows = report.value.follows?.address ?? null;
@@ -369,6 +361,5 @@ async function writeFile(
   const written = await writeServerFile(context, session, { followed: follows });
   if (!written.ok) return written;
   const opened = await context.session();
-  const counters = opened.ok ? await readCounters(opened.value) : opened;
-  return counters.ok ? taken(counters.value.fileWrites) : counters;
+  return opened.ok ? readFileWrites(opened.value) : opened;
 }

@@ -3,14 +3,14 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { AdoptionOrder } from '../../../src/core/adoption/course.ts';
 import { clusterName, groupName, parseGroupKey, siteName } from '../../../src/core/primitives/identifiers.ts';
+import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { restoreSnapshot } from '../../../src/core/state/snapshot.ts';
 import { encodeSnapshot } from '../state/encoded-state.ts';
 import { declare, Ground, MASTER } from './adoption-ground.ts';
 import { slaveSeen, wordOf } from './fake-sentinels.ts';
 
-function groundAt(featureLevel: number): Ground {
+function committingGround(): Ground {
   const ground = new Ground();
-  ground.node.store.featureLevel = featureLevel;
   ground.commits = (request) => {
     if (request.type === 'addGroup') return declare(ground, request);
     assert.ok(request.type === 'takeGroup');
@@ -41,7 +41,7 @@ async function adopted(ground: Ground, order: Partial<AdoptionOrder> = {}) {
 }
 
 test('the longest down-after becomes the busy timeout, and the plan says who was told what', async () => {
-  const ground = groundAt(4);
+  const ground = committingGround();
   ground.sentinels.of(2).word = {
     ...wordOf(MASTER, ground.sentinels.of(1).word?.slaves ?? [], 0),
     settings: [
@@ -60,27 +60,23 @@ test('the longest down-after becomes the busy timeout, and the plan says who was
     becomes: 'busy timeout 30000 ms, the longest of them',
   });
   assert.match(adoption.findings[0]?.message ?? '', /run \/opt\/move-address as client-reconfig-script/);
-  assert.equal((await adopted(groundAt(4), given({ patienceMs: 700 }))).group?.patienceMs, 700);
+  assert.equal((await adopted(committingGround(), given({ patienceMs: 700 }))).group?.patienceMs, 700);
 });
 
-test('before an upgrade is finished it becomes the detection time, within its bounds, and nothing new is stored', async () => {
+test('a down-after beyond the bounds of a busy timeout becomes the nearest bound', async () => {
   for (const [toldMs, expectedMs] of [
-    [30_000, 30_000],
-    [10, 200],
-    [600_000, 60_000],
+    [1, LIMITS.shortestDetectionMs],
+    [2 * LIMITS.longestBusyTimeoutMs, LIMITS.longestBusyTimeoutMs],
   ]) {
-    const ground = groundAt(3);
+    const ground = committingGround();
     ground.sentinels.say({ settings: [['down-after-milliseconds', String(toldMs)]] });
     const { group } = await adopted(ground);
-    assert.deepEqual(
-      [group?.detectionMs, group?.patienceMs, group?.fromSentinels],
-      [expectedMs, undefined, undefined],
-    );
+    assert.equal(group?.patienceMs, expectedMs);
   }
 });
 
 test('a watched group is taken with the options that are given, and keeps what is left out', async () => {
-  const ground = groundAt(4);
+  const ground = committingGround();
   await adopted(
     ground,
     given({ watchOnly: true, policy: 'any-one', cooldownMs: 5, owner: 'ann', labels: { a: '1' } }),
@@ -97,7 +93,7 @@ test('a watched group is taken with the options that are given, and keeps what i
 
 test('a watched group gets the down-after of the day of its takeover, unless an operator chose its busy timeout', async () => {
   for (const patienceMs of [undefined, 700]) {
-    const ground = groundAt(4);
+    const ground = committingGround();
     await adopted(ground, given({ watchOnly: true, patienceMs }));
     ground.sentinels.say({ settings: [['down-after-milliseconds', '9000']] });
     assert.equal((await adopted(ground)).group?.patienceMs, patienceMs ?? 9_000);
@@ -105,24 +101,21 @@ test('a watched group gets the down-after of the day of its takeover, unless an 
 });
 
 test('an option that cannot be obeyed is refused before any Sentinel is told', async () => {
-  const ground = groundAt(3);
+  const ground = committingGround();
   const refusal = (order: Partial<AdoptionOrder>) =>
     ground.refusal('preflightFailed', { ...given(), ...order });
-  assert.match(await refusal(given({ patienceMs: 700 })), /upgrade finish/);
   assert.match(await refusal({ ...given({ watchOnly: true }), alignSettings: true }), /--align-settings/);
   await adopted(ground, given({ watchOnly: true }));
-  assert.match(await refusal(given({ policy: 'all', owner: 'bob' })), /differs in policy, owner\./);
   assert.match(
     await refusal({ said: new Map([[MASTER, siteName('idc-b')]]) }),
     /in idc-a, and --site says idc-b/,
   );
-  await ground.refusal('upgradeUnfinished', given({ name: groupName('other') }));
   assert.deepEqual(ground.sentinels.told, []);
   await adopted(ground);
 });
 
 test('each odd name gets a group name of its own', async () => {
-  const ground = groundAt(4);
+  const ground = committingGround();
   const expected = {
     'cache:6379': /^cache-6379$/,
     'Café/1': /^Cafe-1$/,
@@ -146,7 +139,7 @@ test('each odd name gets a group name of its own', async () => {
 });
 
 test('no two groups answer to one name, and a watched group is found by its old one', async () => {
-  const ground = groundAt(4);
+  const ground = committingGround();
   await adopted(ground, given({ watchOnly: true, name: groupName('shop') }));
   assert.match(
     await ground.refusal('duplicateName', given({ name: groupName('other') })),
@@ -156,7 +149,7 @@ test('no two groups answer to one name, and a watched group is found by its old 
 });
 
 test('a server that is known by name here and by number there is one server, if it says so itself', async () => {
-  const ground = groundAt(4);
+  const ground = committingGround();
   const { sentinels } = ground;
   sentinels.say({ slaves: [slaveSeen('10.1.0.2:6379', { follows: 'primary:6379' })] });
   assert.match(await ground.refusal('preflightFailed'), /follows primary:6379/);

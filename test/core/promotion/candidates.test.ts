@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import type { ServerReport } from '../../../src/core/detection/evidence.ts';
 import { epoch, lineage, type ReplicaId, siteName } from '../../../src/core/primitives/identifiers.ts';
-import { chooseCandidate, leavesNothing, notToldApart } from '../../../src/core/promotion/candidates.ts';
+import { chooseCandidate, leavesNothing } from '../../../src/core/promotion/candidates.ts';
 import type { PromotionChoice } from '../../../src/core/promotion/choice.ts';
 import { type CountedRead, coverageOf, type ServerRead } from '../../../src/core/promotion/coverage.ts';
 import type { BrokerGroup, GroupPhase } from '../../../src/core/state/state.ts';
@@ -190,12 +189,12 @@ describe('candidates', () => {
     assert.equal(short(choose([], { unsafe: true }, {}, true)), 'unprovable');
   });
 
-  test('an unsafe choice takes nobody where offsets do not tell who holds most, and nobody but the one that was named', () => {
+  test('an unsafe choice takes nobody while a server is loading, and nobody but the one that was named', () => {
     const again = (id: typeof B1, change = {}) =>
       read(id, 0n, { incarnation: processOf(id, 2), lineage: lineage(`of-${id}`), ...change });
     const decide = (reads: ServerRead[], change: Partial<Fencing> = {}) =>
       short(choose(reads, { unsafe: true, ...change }, {}, true));
-    assert.equal(decide([again(B1), again(B2)]), 'unprovable');
+    assert.equal(decide([again(B1), again(B2, { loading: true })]), 'unprovable');
     assert.equal(decide([again(B1), again(B2)], { preferred: B2 }), 'b2@0 unsafe');
     assert.equal(decide([again(B1), again(B2, { loading: true })], { preferred: B2 }), 'unprovable');
     assert.equal(decide([again(B1)], { preferred: B2 }), 'unprovable');
@@ -396,7 +395,7 @@ describe('adoption', () => {
   test('without a name, one shared stream is settled by offset, several are not', () => {
     assert.equal(adopt(running), 'a2 proven');
     assert.equal(adopt(fresh), 'unprovable: the replicas hold different histories: name the first master');
-    assert.match(adopt(fresh, { unsafe: true }), /^unprovable: .*name the first master/);
+    assert.equal(adopt(fresh, { unsafe: true }), 'a2 unsafe');
   });
 
   test('a first master that was restarted between two tries may have lost its data', () => {
@@ -483,34 +482,5 @@ describe('left behind', () => {
     assert.equal(judged({ givenUp: given }, on(B1, 'X', 700n, 200n), read(A2, 300n))(B1), true);
     const unknown = [givenUp(2, B1, 200n, { cutEpoch: null, members: [memberOf(B2)] })];
     assert.equal(judged({ givenUp: unknown }, on(B1, 'X', 700n, 200n), read(A2, 300n))(B1), false);
-  });
-});
-
-/** Where offsets say who holds most, and where only a person can. */
-describe('told apart', () => {
-  const of = (id: ReplicaId, offset: bigint, change: Partial<ServerReport> = {}) =>
-    read(id, offset, { lineage: lineage(`of-${id}`), ...change });
-  const holding = (keys: number) => ({ holds: { keys, lastSave: null } });
-  const names = (...reads: Parameters<typeof notToldApart>[0]) =>
-    notToldApart(reads)
-      .map(({ replica }) => replica)
-      .join();
-
-  test('servers that all begin at 0 are not told apart, whatever they hold', () => {
-    assert.equal(names(of(A2, 0n), of(B1, 0n)), 'a2,b1');
-    assert.equal(names(of(A2, 0n, holding(0)), of(B1, 0n, holding(9)), of(B2, 0n)), 'a2,b1,b2');
-  });
-
-  test('one that is ahead is, and so are several at one place of one stream', () => {
-    assert.equal(names(of(A2, 5n), of(B1, 9n), of(B2, 0n, holding(0))), '');
-    assert.equal(names(read(A2, 9n), read(B1, 9n)), '');
-    assert.equal(names(of(A2, 9n), of(B1, 9n)), 'a2,b1');
-    assert.equal(names(of(M, 0n)), '');
-    assert.equal(names(), '');
-  });
-
-  test('an offset of 0 says nothing of the keys that came from the disk, nor of those that are still to come', () => {
-    assert.equal(names(of(A2, 0n, holding(9)), of(B1, 50n)), 'b1,a2');
-    assert.equal(names(of(A2, 0n, { loading: true }), of(B1, 50n)), 'b1,a2');
   });
 });

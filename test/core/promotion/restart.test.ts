@@ -34,7 +34,6 @@ function chosen(given: BrokerGroup, reads: readonly ServerRead[], phase: Partial
     group: { ...given, phase: fencing(phase) },
     reads,
     collectionOver: true,
-    canRetain: true,
   });
   if (choice.kind !== 'promote') return 'nobody';
   return [`${choice.candidate} ${choice.ground}`, ...choice.retained].join(', keeps ');

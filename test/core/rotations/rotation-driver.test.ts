@@ -16,14 +16,14 @@ function propose(tier: GroupTier, said: Command): void {
   assert.ok(reply.ok, JSON.stringify(reply));
 }
 
-function upgraded(): GroupTier {
+function steadyGroup(): GroupTier {
   const tier = adoptedGroup();
   tier.tier.run(3_000);
   return tier;
 }
 
 function rotating(given: RotationTerms = terms()): GroupTier {
-  const tier = upgraded();
+  const tier = steadyGroup();
   propose(tier, command('rotation.begin', { terms: given }));
   return tier;
 }
@@ -51,7 +51,7 @@ function ends(tier: GroupTier, outcome: StoredDrillReport['outcome'], master = M
 }
 
 test('a rotation takes the master out, holds, and brings back the very server that it was', () => {
-  const tier = upgraded();
+  const tier = steadyGroup();
   // A return by the ordinary rule would choose a2, which comes first by name.
   propose(tier, command('rotation.begin'));
   ends(tier, 'completed');
@@ -73,7 +73,7 @@ test('a rotation takes the master out, holds, and brings back the very server th
 });
 
 test('a report has the time for which a move held writes, and none where another leader began it', () => {
-  const tier = upgraded();
+  const tier = steadyGroup();
   tier.lagAtHold(B1);
   propose(tier, command('rotation.begin'));
   tier.until(
@@ -93,7 +93,7 @@ test('a report has the time for which a move held writes, and none where another
 });
 
 test('a slave that dies pauses it with the reason, and it goes on by itself once that one is back', () => {
-  const tier = upgraded();
+  const tier = steadyGroup();
   tier.servers.kill(A2);
   tier.tier.run(1_500);
   propose(tier, command('rotation.begin'));
@@ -130,7 +130,7 @@ test('a slave that stays behind pauses it, and without resumeAfterMs only an ope
 });
 
 test('a move that holds writes for longer than allowed pauses it', () => {
-  const tier = upgraded();
+  const tier = steadyGroup();
   tier.lagAtHold(B1);
   propose(tier, command('rotation.begin', { terms: terms({ guards: { stallMs: 500 } }) }));
   tier.until(() => pauseOf(tier) !== undefined, 'a pause');
@@ -219,7 +219,7 @@ test('a rule of return brings no master back while a rotation runs', () => {
 
 /** A window that opens with the next full minute. */
 function scheduled(minutes: number, given: RotationTerms = terms()): GroupTier {
-  const tier = upgraded();
+  const tier = steadyGroup();
   const fromMinute = Math.floor((tier.tier.now.wallMs % DAY_MS) / 60_000) + 1;
   const rule = scheduleRule({ fromMinute, untilMinute: fromMinute + minutes, terms: given });
   propose(tier, command('schedule.set', { rule }));

@@ -113,16 +113,6 @@ test('the preview says that a set whose brokers cannot be asked is not moved, an
   assert.deepEqual([outcomeOf(world), world.set.master], ['incomplete', 1]);
 });
 
-test('a tier below the feature level leaves its sets alone', () => {
-  const world = new BrokerTier([IDC_A, IDC_B], 1, undefined, 0).begin();
-  propose(world, drillBegin());
-  world.run(3_000);
-  assert.deepEqual(
-    [world.state.drills.at(-1)?.outcome, world.set.master, world.state.reports],
-    ['completed', 1, []],
-  );
-});
-
 test('a set without a broker elsewhere is named at once, and one whose slave is out of sync is not moved', () => {
   const alone = running([IDC_A, IDC_A]);
   propose(alone, drillBegin());

@@ -166,8 +166,10 @@ function evacuateUnder(program: (counters: ProgramCounters, isMoved: boolean) =>
   return tier;
 }
 
-function count({ errors }: ProgramCounters, code: string): void {
+function count(counters: ProgramCounters, code: string): void {
+  const { errors, denials } = counters;
   errors[code] = (errors[code] ?? 0) + 1;
+  counters.denials = { ...denials, noPermission: errors.NOPERM ?? 0 };
 }
 
 test('errors that begin with a move pause the evacuation; moving back ends their alert', () => {

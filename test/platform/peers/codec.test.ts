@@ -47,6 +47,7 @@ describe('peer codec', () => {
       const check = {
         findings: Array.from({ length: findings }, () => finding),
         administrators: Array.from({ length: administrators }, () => 'operator'),
+        changeCount: 0,
         fileWrites: 0,
         fileWritten: false,
       };

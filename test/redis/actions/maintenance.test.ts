@@ -161,7 +161,6 @@ test("pollux's own inspection of a managed master is no error of a program", asy
   );
   const after = await read();
   assert.equal(after.errors['NOPERM'], before.errors['NOPERM']);
-  assert.ok(before.denials && after.denials);
   assert.ok(after.denials.noPermission > before.denials.noPermission, 'the inspection was denied a command');
   // A server with a password has usually refused some logins long before.
   assert.equal(deniedToPrograms({ ...after.denials, noLogin: 500 }, { ...before.denials, noLogin: 500 }), 0);

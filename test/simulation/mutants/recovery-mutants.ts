@@ -37,8 +37,8 @@ export const RECOVERY_MUTANTS: readonly Mutant[] = [
   {
     name: 'dead-successor-stops-the-tier',
     file: 'src/core/failover/redis/identity/successors.ts',
-    find: 'if (isRunning ||',
-    replace: 'if (isRunning || !isRunning ||',
+    find: 'if (isRunning)',
+    replace: 'if (isRunning || !isRunning)',
     profile: 'recoveries',
     seeds: 60,
   },

@@ -13,7 +13,7 @@ import type { GroupRun } from '../../leader/group-run.ts';
 import { must, unreachable } from '../../primitives/assert.ts';
 import { commandFor, commandLine } from '../../primitives/command-line.ts';
 import type { Incarnation, ReplicaId } from '../../primitives/identifiers.ts';
-import type { Instant } from '../../primitives/instant.ts';
+import { type Instant, pauseMs } from '../../primitives/instant.ts';
 import { type ChangeStep, isMember, type ReplicaState } from '../../promotion/change-view.ts';
 import { continuationOf } from '../../promotion/history-place.ts';
 import { planChange } from '../../promotion/sync-set-change.ts';
@@ -40,7 +40,7 @@ import { attachToEndedMaster } from './promoting.ts';
 import { driveRetainedServers } from './retained.ts';
 import { drivePendingServers } from './server-changes/pending-servers.ts';
 import { alertOnDrainedServers, proposeNextStage } from './server-changes/stages.ts';
-import { alertOnLockedOut, checkFailed, serverChecked, watchServers } from './settings-watch.ts';
+import { checkFailed, serverChecked, watchServers } from './settings-watch.ts';
 
 /** After a replica is told to follow a new upstream, probes show the change within this time. */
 const ATTACH_SHOWS_MS = 500;
@@ -77,7 +77,6 @@ export function superviseActive(
   alertOnDrainedServers(context, group, now);
   alertOnAbsentSlaves(context, group, run, now);
   abortFailedMove(context, group, run, now);
-  alertOnLockedOut(context, group, now);
   // A planned move begins in a group that is in sync. The close watch of such a group must not end early.
   if (awaitsProbes(context, group, run, now))
     context.closeWatch.doubt(group.key, now, run.move === null ? 'changed' : 'needed');
@@ -214,7 +213,7 @@ function awayForMs(
   const master = must(masterOf(group), 'an active group has a master');
   if (report?.follows?.address === master.endpoints.replication && isReceiving(report)) return 0;
   const silence = absencesOf(run).get(id)?.silence ?? null;
-  const mayReconnect = silence !== null && report !== null && hasMaintenance(context, group);
+  const mayReconnect = silence !== null && report !== null && hasMaintenance(group);
   if (mayReconnect && now.monotonicMs - silence.noticedMs < RECONNECT_GRACE_MS) return 1;
   const watchingMs = context.watchingSinceMs.get(group.key) ?? now.monotonicMs;
   const evidence = context.evidenceStore.of({ group: group.key, replica: id });
@@ -567,12 +566,9 @@ function noteRemoved(
       rejoinsOf(run).delete(id);
       continue;
     }
-    const waitMs = Math.min(REJOIN_WAIT_MS.longest, REJOIN_WAIT_MS.first * 2 ** letIn.failedTimes);
-    rejoinsOf(run).set(id, {
-      ...letIn,
-      failedTimes: letIn.failedTimes + 1,
-      untilMs: now.monotonicMs + waitMs,
-    });
+    const failedTimes = letIn.failedTimes + 1;
+    const waitMs = pauseMs(REJOIN_WAIT_MS, failedTimes);
+    rejoinsOf(run).set(id, { ...letIn, failedTimes, untilMs: now.monotonicMs + waitMs });
   }
 }
 

@@ -11,7 +11,7 @@ import { featureState } from '../../leader/feature-state.ts';
 import type { GroupRun } from '../../leader/group-run.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { nextCheckpoint } from '../../promotion/checkpoint.ts';
-import { type Checkpoint, RESTARTS_LEVEL } from '../../state/groups/restart-state.ts';
+import type { Checkpoint } from '../../state/groups/restart-state.ts';
 import { activeSyncSet } from '../../state/queries.ts';
 import type { BrokerGroup } from '../../state/state.ts';
 
@@ -19,11 +19,6 @@ import type { BrokerGroup } from '../../state/state.ts';
 const COMMIT_EVERY_MS = 1_000;
 /** The most checkpoints committed per second, over all groups. With more groups than this, each commits less often. */
 const COMMITS_PER_SECOND = 20;
-
-/**
- * Whether the feature level allows checkpoints, and keeping a server fenced because it may hold the only copy of data.
- */
-export const knowsRestarts = (context: Context): boolean => context.state().featureLevel >= RESTARTS_LEVEL;
 
 /** The leader's newest checkpoint, the reports that it was computed from, and when one may next be committed. */
 type CheckpointRun = { seen: Checkpoint | null; reports: readonly ServerReport[]; dueMs: number };
@@ -73,7 +68,6 @@ function renewCheckpoint(context: Context, group: BrokerGroup, run: GroupRun, no
 }
 
 export function proposeCheckpoint(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
-  if (!knowsRestarts(context)) return;
   if (group.phase.kind === 'active') renewCheckpoint(context, group, run, now);
   const checkpoint = newestCheckpoint(group, run);
   if (checkpoint === undefined || now.monotonicMs < checkpointRunOf(run).dueMs) return;

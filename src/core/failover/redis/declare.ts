@@ -28,7 +28,6 @@ import { type Command, checkLevel } from '../../state/command.ts';
 import { checkCommand } from '../../state/command-codec.ts';
 import { checkGroupAdd, checkGroupTake } from '../../state/groups/declare.ts';
 import { refuseWatchOnly } from '../../state/groups/group-changes.ts';
-import { SERVER_NOTES_LEVEL } from '../../state/groups/server-notes-state.ts';
 import { settingsOf } from '../../state/groups/settings.ts';
 import { findGroup, findReplica, isBeingRestored } from '../../state/queries.ts';
 import { type BrokerGroup, CAPABILITIES, type MetadataState } from '../../state/state.ts';
@@ -380,10 +379,10 @@ function commitPlan(
     reply(refused('replicaInOtherGroup', why, { field: 'replicas' }));
     return;
   }
-  const adoption = withFirstUsers(context, plan, withRecords(commandOf(plan.master, now), plan));
+  const adoption = withFirstUsers(plan, withRecords(commandOf(plan.master, now), plan));
   context.emit({ kind: 'propose', requester, command: adoption });
   // Commit the differences between the servers now, because the master may die before the first periodic check.
-  const notes = context.state().featureLevel < SERVER_NOTES_LEVEL ? null : firstNotes(key, plan);
+  const notes = firstNotes(key, plan);
   if (notes !== null) context.emit({ kind: 'propose', requester: null, command: notes });
   for (const command of readerCommands(context.state(), declaration, plan, now.wallMs))
     context.emit({ kind: 'propose', requester: null, command });

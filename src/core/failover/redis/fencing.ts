@@ -25,7 +25,7 @@ import type { BrokerGroup, GroupPhase } from '../../state/state.ts';
 import { findRecord, LEFT_ALONE } from '../../state/tier/history.ts';
 import { closedSites } from '../../state/tier/stops.ts';
 import { eligibilityNow } from './alignment/succession.ts';
-import { asLastSeen, knowsRestarts, proposeCheckpoint } from './checkpoints.ts';
+import { asLastSeen, proposeCheckpoint } from './checkpoints.ts';
 import { addStep } from './detection/records.ts';
 import { shortfallText, whyUnread, worstCaseBytes } from './detection/shortfall.ts';
 import { reachableReads } from './detection/suspicion.ts';
@@ -168,7 +168,6 @@ function choose(context: Context, group: BrokerGroup, phase: Fencing, run: Group
     group: { ...asLastSeen(group, run), phase: wished },
     reads,
     eligibility: eligibilityNow(context, group, now, reads, run.phaseSinceMs),
-    canRetain: knowsRestarts(context),
     whyUnread: (id) => whyUnread(context, group, id, now),
     avoided: new Set(context.state().idcStates.keys()),
     closedSites: closedSites(context.state(), phase.reason),
@@ -253,9 +252,7 @@ function promote(
 ): void {
   const epochRecord = planEpoch(group, choice, reads);
   const next = { epoch: phase.epoch, syncSetVersion: nextSyncSetVersion(group), master: choice.candidate };
-  const checkpoint = knowsRestarts(context)
-    ? nextCheckpoint(asLastSeen(group, run).checkpoint, next, reads)
-    : undefined;
+  const checkpoint = nextCheckpoint(asLastSeen(group, run).checkpoint, next, reads);
   const isProposed = context.propose(
     run,
     {

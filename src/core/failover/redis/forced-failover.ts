@@ -30,9 +30,9 @@ import { retainedOf } from '../../state/groups/restarts.ts';
 import { findReplica, highestEpoch, isBeingRestored } from '../../state/queries.ts';
 import type { BrokerGroup } from '../../state/state.ts';
 import { eligibilityNow } from './alignment/succession.ts';
-import { asLastSeen, knowsRestarts } from './checkpoints.ts';
+import { asLastSeen } from './checkpoints.ts';
 import { recordOfFailover } from './detection/records.ts';
-import { shortfallText, toBeNamed, whyUnread } from './detection/shortfall.ts';
+import { shortfallText, whyToName, whyUnread } from './detection/shortfall.ts';
 import { reachableReads } from './detection/suspicion.ts';
 import { refuseMasterAsTarget } from './planned-move.ts';
 
@@ -99,20 +99,14 @@ export function checkLoss(
   const seen = asLastSeen(group, run);
   const isNamedAway = to !== null && !reads.some((read) => read.replica === to);
   // Otherwise the group would be fenced, and would then wait for the unreachable server.
-  if (
-    unsafe &&
-    isNamedAway &&
-    knowsRestarts(context) &&
-    (!prediction.provable || retainedOf(group).includes(to))
-  )
+  if (unsafe && isNamedAway && (!prediction.provable || retainedOf(group).includes(to)))
     return refused('brokerUnreachable', `Nothing was done: ${to} ${whyUnread(context, group, to, now)}.`, {
       field: 'to',
     });
   if (prediction.provable || judgeRestart(seen, reads)?.kind === 'resume') return accepted(null);
-  const equals = to === null ? toBeNamed(context, seen, prediction, reads) : null;
-  if (unsafe && equals === null) return accepted(null);
-  const named =
-    equals === null ? {} : { field: 'to', expected: equals.among.map(({ replica }) => replica).join(', ') };
+  const needsName = to === null && whyToName(seen, reads) !== null;
+  if (unsafe && !needsName) return accepted(null);
+  const named = needsName ? { field: 'to', expected: reads.map(({ replica }) => replica).join(', ') } : {};
   return refused(
     'unprovable',
     `Nothing was done: ${shortfallText(context, group, run, prediction, reads)}`,
@@ -142,7 +136,6 @@ function foresee(
     group: { ...group, phase, givenUp: abortedWith(group), floor: 0n },
     reads: reads.map((read) => ({ ...read, report: { ...read.report, role: 'slave' } })),
     avoided: new Set(context.state().idcStates.keys()),
-    canRetain: knowsRestarts(context),
     collectionOver: true,
   });
 }
@@ -206,10 +199,8 @@ function outcomeOf(
   if (choice.kind === 'barred') return nobody(choice.detail);
   if (!wish.unsafe) return nobody('no promotion can be proven lossless; --unsafe accepts the loss');
   if (wish.to !== null) return nobody(`${wish.to} cannot be chosen now`);
-  const equals = toBeNamed(context, group, choice, reads);
-  return nobody(
-    equals === null ? 'no server can be chosen now' : `${equals.why}; name the new master with --to`,
-  );
+  const why = whyToName(group, reads);
+  return nobody(why === null ? 'no server can be chosen now' : `${why}; name the new master with --to`);
 }
 
 export function planFailover(

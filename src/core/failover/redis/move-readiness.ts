@@ -16,7 +16,8 @@ import type { RefusalCode } from '../../primitives/refusal.ts';
 import type { ProgramsRead, ReplyReceiver } from '../../promotion/programs.ts';
 import { masterOf } from '../../state/queries.ts';
 import type { BrokerGroup, Replica } from '../../state/state.ts';
-import { needsBaseline, readsPrograms } from './program-errors.ts';
+import { hasMaintenance } from './maintenance/tasks.ts';
+import { needsBaseline } from './program-errors.ts';
 
 /** The reason why a move cannot take its next step. It becomes the refusal if the move times out. */
 export type MoveObstacle = { readonly code: RefusalCode; readonly why: string };
@@ -160,7 +161,7 @@ function obstacleToHold(
   const lagBytes = master.offset - slave.offset;
   const expectedMs = catchUpMs(move.firstOffset ?? slave, slave, lagBytes);
   if (expectedMs > EXPECTED_HOLD_MS[seeksShortHold ? 'short' : 'long']) return behind(move, lagBytes);
-  if (!seeksShortHold || !readsPrograms(context, group)) return null;
+  if (!seeksShortHold || !hasMaintenance(group)) return null;
   if (move.receivers === null || needsBaseline(move))
     return { code: 'busy', why: `the programs at ${group.master} are being checked` };
   return stillSending(group, move.receivers);
@@ -182,7 +183,7 @@ function obstacleToFence(
   if (report?.follows?.linkUp !== true || report.follows.address !== master.endpoints.replication)
     return { code: 'notCaughtUp', why: `${move.to} has lost its link to ${master.id}` };
   if (report.offset < held.offset) return behind(move, held.offset - report.offset);
-  if (!readsPrograms(context, group)) return null;
+  if (!hasMaintenance(group)) return null;
   if (move.receivers === null) return silentMaster(group);
   const heldMs = now.monotonicMs - held.atMs;
   const awaited = move.receivers.filter(({ takesData }) => takesData || heldMs < REPEATABLE_REPLIES_MS);

@@ -24,6 +24,7 @@ import { activeSyncSet, findReplica, masterOf } from '../../state/queries.ts';
 import type { BrokerGroup, MetadataState, Replica } from '../../state/state.ts';
 import { eligibilityNow } from './alignment/succession.ts';
 import { fence, masterIncarnation } from './detection/suspicion.ts';
+import { hasMaintenance } from './maintenance/tasks.ts';
 import {
   currentOffset,
   followsNow,
@@ -40,7 +41,6 @@ import {
   errorsRunOf,
   needsBaseline,
   newErrorWatch,
-  readsPrograms,
   watchErrors,
 } from './program-errors.ts';
 import { PROBE_NOW_TIMEOUT_MS, probeNow } from './promoting.ts';
@@ -198,7 +198,7 @@ export function driveMove(context: Context, group: BrokerGroup, run: GroupRun, n
   if (obstacle !== null) {
     if (obstacle.code !== 'busy') probeAfresh(context, group, move, now);
     const wantsPrograms = move.receivers?.length !== 0 || needsBaseline(move);
-    if (wantsPrograms && readsPrograms(context, group) && now.monotonicMs >= move.programsDueMs)
+    if (wantsPrograms && hasMaintenance(group) && now.monotonicMs >= move.programsDueMs)
       askForPrograms(context, group, run, true, now);
   } else if (move.held === null) holdWrites(context, group, run, move, now);
   else fenceForMove(context, group, run, move, now);
@@ -262,7 +262,7 @@ function fenceForMove(
   } as const;
   const recordId = fence(context, group, run, order, now);
   if (move.requester !== null) context.moveRequesters.set(recordId, move.requester);
-  if (readsPrograms(context, group)) errorsRunOf(run).watch = newErrorWatch(group.epoch + 1, move.programs);
+  if (hasMaintenance(group)) errorsRunOf(run).watch = newErrorWatch(group.epoch + 1, move.programs);
   run.move = null;
 }
 

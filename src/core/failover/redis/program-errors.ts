@@ -18,7 +18,6 @@ import {
   deniedToPrograms,
   PROGRAM_ERRORS,
   PROGRAM_STEPS,
-  PROGRAMS_LEVEL,
   type ProgramError,
   type ProgramsRead,
   programErrorsIn,
@@ -70,9 +69,6 @@ export const errorsRunOf = featureState<{ watch: ErrorWatch | null; decidedEpoch
   create: () => ({ watch: null, decidedEpoch: null }),
 });
 
-export const readsPrograms = (context: Context, group: BrokerGroup): boolean =>
-  hasMaintenance(context, group) && context.state().featureLevel >= PROGRAMS_LEVEL;
-
 export const askForPrograms = (
   context: Context,
   group: BrokerGroup,
@@ -95,8 +91,7 @@ export const askForPrograms = (
  */
 function growthOf(code: ProgramError, before: ProgramsRead, after: ProgramsRead): number {
   if (code === 'NOSCRIPT' && after.cachedScripts > before.cachedScripts) return 0;
-  if (code === 'NOPERM' && before.denials && after.denials)
-    return deniedToPrograms(after.denials, before.denials);
+  if (code === 'NOPERM') return deniedToPrograms(after.denials, before.denials);
   return (after.errors[code] ?? 0) - (before.errors[code] ?? 0);
 }
 
@@ -143,7 +138,7 @@ function watchOf(group: BrokerGroup, run: GroupRun): ErrorWatch | null {
  * leaders which errors the old master returned too. Otherwise it continues the earlier leader's watch.
  */
 export function beginErrorWatch(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
-  if (errorsRunOf(run).decidedEpoch === group.epoch || !readsPrograms(context, group)) return;
+  if (errorsRunOf(run).decidedEpoch === group.epoch || !hasMaintenance(group)) return;
   errorsRunOf(run).decidedEpoch = group.epoch;
   const own = watchOf(group, run);
   const record = recordOfFailover(context, group);

@@ -1,8 +1,8 @@
 /**
  * Releases the servers of a removed group if the state keeps no record of the release (compare `redis-releases.ts`).
- * That is so for self-registering brokers, and for Redis servers until an upgrade of pollux is finished. Each server is
- * tried once, and a failure is logged. Every node remembers the servers for a while, because the leader may change
- * around the commit of the removal.
+ * That is so for self-registering brokers, and for Redis servers whose removal an early release has left in the log.
+ * Each server is tried once, and a failure is logged. Every node remembers the servers for a while, because the leader
+ * may change around the commit of the removal.
  */
 
 import type { Context } from '../../leader/context.ts';
@@ -11,7 +11,6 @@ import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import type { Command } from '../../state/command.ts';
 import { accountsOf } from '../../state/groups/accounts.ts';
-import { AS_FOUND_LEVEL } from '../../state/groups/as-found.ts';
 import type { BrokerGroup, Replica } from '../../state/state.ts';
 import { isDeclaredAgain } from './redis-releases.ts';
 
@@ -20,10 +19,10 @@ const NOTED_FOR_MS = 15_000;
 
 type Release = { readonly group: BrokerGroup; readonly server: Replica; readonly untilMs: number };
 
-export const removalOf = (context: Context, key: GroupKey, now: Instant): Command => ({
+export const removalOf = (key: GroupKey, now: Instant): Command => ({
   type: 'group.remove',
   key,
-  ...(context.state().featureLevel < AS_FOUND_LEVEL ? {} : { releasedWallMs: now.wallMs }),
+  releasedWallMs: now.wallMs,
 });
 
 export function createReleases(context: Context) {

@@ -16,7 +16,6 @@ import type { Instant } from '../../primitives/instant.ts';
 import type { ControlOutcome } from '../../promotion/control.ts';
 import type { Command } from '../../state/command.ts';
 import { accountsOf, type ServerAccounts } from '../../state/groups/accounts.ts';
-import { AS_FOUND_LEVEL } from '../../state/groups/as-found.ts';
 import { asFoundOf, isSameServer, notGivenBack } from '../../state/groups/releases.ts';
 import { findReplica } from '../../state/queries.ts';
 import type { BrokerGroup, MetadataState } from '../../state/state.ts';
@@ -39,8 +38,7 @@ export function accountsForPreflight(
   { usersIn, access }: GroupDeclaration,
   id: ReplicaId,
 ): ServerAccounts {
-  const accounts = { ...accountsOf(state, null, id), ...(access && { access }) };
-  return state.featureLevel < AS_FOUND_LEVEL ? accounts : { ...accounts, usersIn: usersIn ?? 'unknown' };
+  return { ...accountsOf(state, null, id), ...(access && { access }), usersIn: usersIn ?? 'unknown' };
 }
 
 /**
@@ -137,7 +135,7 @@ export function restoreUsersAfterRestart(
   run: GroupRun,
   now: Instant,
 ): void {
-  if (group.kind !== 'redis' || context.state().featureLevel < AS_FOUND_LEVEL) return;
+  if (group.kind !== 'redis') return;
   for (const { id, incarnation: committed } of group.replicas) {
     if (committed === null || asFoundOf(group, id)?.mayIncludeUsers === false) continue;
     const incarnation = context.freshReport(group, id, now)?.incarnation ?? committed;

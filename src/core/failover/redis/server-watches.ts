@@ -2,7 +2,6 @@
 import { statePerReplica } from '../../leader/feature-state.ts';
 import type { Incarnation } from '../../primitives/identifiers.ts';
 import type { SettingDeviation } from '../../promotion/control.ts';
-import type { AccountsVersion } from '../../state/groups/accounts.ts';
 
 /** The results and schedule of the periodic checks of one server. */
 export type ServerWatch = {
@@ -16,11 +15,6 @@ export type ServerWatch = {
   changeCount?: number | undefined;
   /** From this time on, a probe that shows further changes makes the next check due. */
   recheckMs: number;
-  /**
-   * The version of pollux's accounts that the last check was to install, and the version that a check has confirmed.
-   */
-  askedAccounts: AccountsVersion;
-  confirmedAccounts: AccountsVersion | null;
   /** The revision of the group's ACL users that the last check was to install. */
   askedUsersRevision: number;
   /** Consecutive failures to rewrite the configuration file, and when the next attempt is allowed. */

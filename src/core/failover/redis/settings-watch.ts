@@ -8,21 +8,16 @@
  * that is safe.
  */
 
-import { aboutGroup, aboutServer } from '../../alerts/subject.ts';
-import { isLockedOut, LOCKED_OUT, type Observation } from '../../detection/evidence.ts';
+import { aboutGroup } from '../../alerts/subject.ts';
+import type { Observation } from '../../detection/evidence.ts';
 import type { Context } from '../../leader/context.ts';
 import type { GroupRun } from '../../leader/group-run.ts';
 import { commandFor } from '../../primitives/command-line.ts';
 import type { Incarnation, ReplicaId } from '../../primitives/identifiers.ts';
-import type { Instant } from '../../primitives/instant.ts';
+import { type Instant, pauseMs } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import type { ControlAction, ServerCheck, SettingDeviation } from '../../promotion/control.ts';
-import {
-  type AccountsVersion,
-  accountsVersionOf,
-  IDENTITY_LEVEL,
-  withOlderFiles,
-} from '../../state/groups/accounts.ts';
+import { OWN_ACCOUNTS, withOlderFiles } from '../../state/groups/accounts.ts';
 import { progressOf, recordOf } from '../../state/groups/user-record.ts';
 import { activeSyncSet, findReplica, masterOf } from '../../state/queries.ts';
 import type { BrokerGroup } from '../../state/state.ts';
@@ -48,8 +43,8 @@ const LONGER_LOOKS = {
  * checks would otherwise take much of its thread for minutes.
  */
 const PLAIN_CHECK_WEIGHT = 3;
-/** After failures to write a file, the retry interval doubles at most this many times. */
-const FILE_DOUBLINGS = 6;
+/** The pause after a failure to write a file. Each further failure doubles it. */
+const FILE_RETRY_MS = { first: 20_000, longest: 640_000 } as const;
 /** The pause between two slaves' file rewrites. By then, probes show whether the first follows its master again. */
 const NEXT_FILE_AFTER_MS = 500;
 /** The wait before the first check in a new epoch. By then the slaves have attached to the new master. */
@@ -90,7 +85,6 @@ export function noticeChanges(context: Context, { ref, outcome }: Observation): 
 export function watchServers(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   if (group.kind !== 'redis' || run.granted === null) return;
   const members = activeSyncSet(group)?.members ?? [];
-  const version = accountsVersionOf(context.state());
   const usersRevision = group.users?.revision ?? 0;
   watchUsers(context, group, run, now);
   if (areWritersWaiting(context, group, run, now)) return;
@@ -98,10 +92,10 @@ export function watchServers(context: Context, group: BrokerGroup, run: GroupRun
   for (const id of [group.master, ...members.map(({ replica }) => replica)]) {
     const incarnation = id === null ? null : context.seenIncarnation(group.key, id);
     if (id === null || incarnation === null) continue;
-    const watch = watchOf(run, id, incarnation, version);
+    const watch = watchOf(run, id, incarnation);
     const renewsFile = id === outdated;
-    // A check also installs accounts and users in memory, so a change of either makes all checks due.
-    const isAsked = watch.askedAccounts === version && watch.askedUsersRevision === usersRevision;
+    // A check also installs the group's users in memory, so a change of them makes all checks due.
+    const isAsked = watch.askedUsersRevision === usersRevision;
     if (now.monotonicMs < watch.dueMs && isAsked && !renewsFile) continue;
     // A new leader finds all checks due at once. One that a probe has asked for does not wait for them.
     if (watch.dueMs !== 0 && !context.checks.hasRoom(now)) return;
@@ -109,7 +103,6 @@ export function watchServers(context: Context, group: BrokerGroup, run: GroupRun
     if (!context.control(group, run, id, renewsFile ? { ...check, writeFile: true } : check, now)) continue;
     const isPlain = isAsked && !renewsFile && context.state().groups.size > LIMITS.groupsOfSmallTier;
     context.checks.count(isPlain ? PLAIN_CHECK_WEIGHT : 1);
-    watch.askedAccounts = version;
     watch.askedUsersRevision = usersRevision;
     // A check that installs users is repeated soon, because it may fail, and with many groups the next regular one is
     // minutes away.
@@ -137,8 +130,8 @@ function nextFileToRenew(
     .concat(usersRunOf(run).unsaved)
     .filter((id) => id !== group.master);
   if (older.length === 0 || group.master === null) return null;
-  const isRenewed = (id: ReplicaId): boolean =>
-    serverWatchesOf(run).get(id)?.confirmedAccounts === accountsVersionOf(context.state());
+  // Every check installs the current accounts in memory.
+  const isRenewed = (id: ReplicaId): boolean => (serverWatchesOf(run).get(id)?.first ?? null) !== null;
   const members = (activeSyncSet(group)?.members ?? []).map(({ replica }) => replica);
   const areLinked = members.every((id) => context.freshReport(group, id, now)?.follows?.linkUp === true);
   if (!areLinked || !isRenewed(group.master)) return null;
@@ -146,33 +139,7 @@ function nextFileToRenew(
   return older.find((id) => members.includes(id) && isRenewed(id) && isDue(id)) ?? null;
 }
 
-/**
- * Raises an alert for each server that refuses the probe's login. Such a server is never checked or reconfigured, so no
- * other alert would name it.
- */
-export function alertOnLockedOut(context: Context, group: BrokerGroup, now: Instant): void {
-  for (const { id, endpoints } of group.replicas) {
-    const outcome = context.evidenceStore.of({ group: group.key, replica: id })?.newest.outcome;
-    // From `IDENTITY_LEVEL` on, `identity/` raises a more precise alert instead.
-    if (outcome !== undefined && isLockedOut(outcome) && context.state().featureLevel < IDENTITY_LEVEL) {
-      const advice =
-        'Another server listens there, or its file was replaced: see Passwords in docs/guides/manage-redis.md';
-      context.alerts.raise(
-        'probeRefused',
-        aboutServer(group.key, id),
-        `${id} (${endpoints.client}): ${LOCKED_OUT}. ${advice}`,
-        now,
-      );
-    } else context.alerts.clear('probeRefused', aboutServer(group.key, id));
-  }
-}
-
-function watchOf(
-  run: GroupRun,
-  id: ReplicaId,
-  incarnation: Incarnation,
-  version: AccountsVersion,
-): ServerWatch {
+function watchOf(run: GroupRun, id: ReplicaId, incarnation: Incarnation): ServerWatch {
   const known = serverWatchesOf(run).get(id);
   if (known?.incarnation === incarnation) return known;
   const dueMs = Math.max(
@@ -185,8 +152,6 @@ function watchOf(
     first: null,
     isFileSuspect: false,
     recheckMs: dueMs,
-    askedAccounts: version,
-    confirmedAccounts: null,
     askedUsersRevision: 0,
     fileFailures: 0,
     fileDueMs: 0,
@@ -226,7 +191,7 @@ function fileAttempted(
   if (!writeFile || watch?.incarnation !== expectedIncarnation) return;
   run.chainGrants.delete(replica);
   watch.fileFailures = isWritten ? 0 : watch.fileFailures + 1;
-  const waitMs = isWritten ? 0 : LOOK_EVERY_MS * 2 ** Math.min(watch.fileFailures, FILE_DOUBLINGS);
+  const waitMs = isWritten ? 0 : pauseMs(FILE_RETRY_MS, watch.fileFailures);
   watch.fileDueMs = now.monotonicMs + waitMs;
   for (const one of serverWatchesOf(run).values())
     one.fileDueMs = Math.max(one.fileDueMs, now.monotonicMs + NEXT_FILE_AFTER_MS);
@@ -252,12 +217,10 @@ export function serverChecked(
   const watch = serverWatchesOf(run).get(replica);
   if (watch?.incarnation !== action.expectedIncarnation) return;
   fileAttempted(run, replica, action, check.fileWritten, now);
-  const version = watch.askedAccounts;
-  watch.confirmedAccounts = version;
   const isOlder = withOlderFiles(context.state(), group).some(({ id }) => id === replica);
   // If another command is pending, this note is skipped, and the file is written once more later.
   if (check.fileWritten && isOlder && !context.awaitsProposal(run, now))
-    context.propose(run, { type: 'group.noteAccounts', key: group.key, replica, version }, now);
+    context.propose(run, { type: 'group.noteAccounts', key: group.key, replica, version: OWN_ACCOUNTS }, now);
   profileChecked({ context, group, run, now }, replica, action, check);
   usersChecked(run, replica, action.expectedIncarnation, check);
   const isRepaired = check.fileWritten && watch.isFileSuspect;

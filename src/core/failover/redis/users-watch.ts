@@ -27,7 +27,6 @@ import {
   progressOf,
   recordOf,
   type ServerUser,
-  USERS_LEVEL,
   type UserRecord,
   userNamed,
 } from '../../state/groups/user-record.ts';
@@ -102,10 +101,10 @@ export const usersRunOf = featureState<UsersRun>({
  * Adds the first master's ACL users to the command that adopts a group, so that even a change before the first periodic
  * check is noticed.
  */
-export function withFirstUsers(context: Context, { servers, master }: GroupPlan, command: Command): Command {
+export function withFirstUsers({ servers, master }: GroupPlan, command: Command): Command {
   const users = servers.find(({ replica }) => replica === master)?.inspection?.profile?.users;
   const isAdoption = command.type === 'group.add' || command.type === 'group.take';
-  if (!isAdoption || !users || context.state().featureLevel < USERS_LEVEL) return command;
+  if (!isAdoption || !users) return command;
   const withUsers = { ...command, users: firstRecord(users) };
   return checkCommand(withUsers).ok ? withUsers : command;
 }
@@ -301,7 +300,6 @@ function compareWithRecord(
  * countdown.
  */
 export function watchUsers(context: Context, group: BrokerGroup, groupRun: GroupRun, now: Instant): void {
-  if (context.state().featureLevel < USERS_LEVEL) return;
   const run = usersRunOf(groupRun);
   if (run.record === group.users && now.monotonicMs < Math.max(run.dueMs, run.proposedUntilMs)) return;
   if (run.record?.revision !== group.users?.revision) run.learning = { attempts: 0, againMs: 0 };

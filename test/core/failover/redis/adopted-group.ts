@@ -185,11 +185,10 @@ export function adoptedGroup(
   change: Partial<GroupDeclaration> = {},
   seed = 1,
   prepare: (servers: FakeServers) => void = () => undefined,
-  featureLevel?: number,
 ): GroupTier {
   const servers = new FakeServers();
   prepare(servers);
-  const tier = new GroupTier(servers, seed, featureLevel);
+  const tier = new GroupTier(servers, seed);
   const reply = tier.ask(addRequest(change));
   assert.equal(reply.ok, true, JSON.stringify(reply));
   tier.settled(1, [A2, B1]);

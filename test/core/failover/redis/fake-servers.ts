@@ -110,7 +110,7 @@ export class FakeServers {
       programs: {
         kind: 'programsRead',
         errors: {},
-        denials: undefined,
+        denials: { noPermission: 0, noLogin: 0, harmless: 0 },
         cachedScripts: 0,
         isNearlyFull: false,
         receivers: [],
@@ -248,7 +248,7 @@ export class FakeServers {
     if (action.kind === 'upkeep' && action.task.kind === 'readAddresses')
       return { kind: 'done', report: null };
     if (action.kind === 'check') {
-      const check = { findings: [], administrators: [], fileWrites: 0, fileWritten: false };
+      const check = { findings: [], administrators: [], changeCount: 0, fileWrites: 0, fileWritten: false };
       return { kind: 'checked', check };
     }
     this.done.push(`${server.id} ${action.kind}`);

@@ -7,7 +7,13 @@ import { A2, B1, M } from './fake-servers.ts';
 
 type Check = Extract<ControlAction, { kind: 'check' }>;
 
-const clean: ServerCheck = { findings: [], administrators: [], fileWrites: 0, fileWritten: false };
+const clean: ServerCheck = {
+  findings: [],
+  administrators: [],
+  changeCount: 0,
+  fileWrites: 0,
+  fileWritten: false,
+};
 const finding = {
   what: 'repl-backlog-ttl',
   expected: '0',

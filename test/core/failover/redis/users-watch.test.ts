@@ -8,7 +8,6 @@ import {
   progressOf,
   recordOf,
   type ServerUser,
-  USERS_LEVEL,
   userNamed,
 } from '../../../../src/core/state/groups/user-record.ts';
 import { addRequest, GroupTier, KEY, NODES } from './adopted-group.ts';
@@ -29,7 +28,6 @@ const PROFILE = {
   hasEvictedAlone: false,
   failedCommands: 0,
 };
-const RAISE = { type: 'tier.raiseLevel', level: USERS_LEVEL } as const;
 const change = (keepOldMs: number): Command => ({
   type: 'group.changePassword',
   key: KEY,
@@ -41,8 +39,8 @@ const change = (keepOldMs: number): Command => ({
 });
 
 /** Its servers begin with the password `old`, and take the record whenever they are behind it. */
-function groupWithUsers(featureLevel?: number) {
-  const tier = new GroupTier(undefined, 1, featureLevel);
+function groupWithUsers({ isRecordedAtAdoption = true } = {}) {
+  const tier = new GroupTier();
   const held = new Map<ReplicaId, readonly ServerUser[]>();
   const written: ReplicaId[] = [];
   tier.control = (request, node) => {
@@ -55,7 +53,8 @@ function groupWithUsers(featureLevel?: number) {
         record.users.map(({ name, passwords }) => ({ ...user('', name), passwords })),
       );
     const profile = { ...PROFILE, users: held.get(target.replica) ?? [user('old')] };
-    if (outcome.kind === 'inspected') return { ...outcome, inspection: { ...outcome.inspection, profile } };
+    if (outcome.kind === 'inspected' && isRecordedAtAdoption)
+      return { ...outcome, inspection: { ...outcome.inspection, profile } };
     if (outcome.kind !== 'checked' || action.kind !== 'check') return outcome;
     if (action.writeFile) written.push(target.replica);
     return {
@@ -124,11 +123,8 @@ test('former passwords end in time, whoever leads and whatever the wall clock sa
   tier.until(() => [...held.values()].every(([one]) => one?.passwords.join() === 'new'), 'they end', 8_000);
 });
 
-test('a group from before the upgrade gets its record once the level is raised', () => {
-  const { tier, written, propose, passwords } = groupWithUsers(0);
-  assert.equal(tier.group.users, undefined);
-  assert.match(JSON.stringify(propose(change(0))), /upgradeUnfinished/);
-  propose(RAISE);
+test('a group that was declared without a record of its users, as by an early release, gets one', () => {
+  const { tier, written, passwords } = groupWithUsers({ isRecordedAtAdoption: false });
   tier.until(() => passwords() === 'old' && written.includes(B1), 'its users are read');
 });
 

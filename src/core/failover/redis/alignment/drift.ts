@@ -27,7 +27,7 @@ import {
 import { canLoad, type ServerProfile, versionText } from '../../../promotion/server-profile.ts';
 import { memoryLimitIn, settingsText } from '../../../promotion/server-settings.ts';
 import { missedSettings } from '../../../state/groups/server-notes.ts';
-import { SERVER_NOTES_LEVEL, type ServerNotes } from '../../../state/groups/server-notes-state.ts';
+import type { ServerNotes } from '../../../state/groups/server-notes-state.ts';
 import { activeSyncSet, findReplica } from '../../../state/queries.ts';
 import type { BrokerGroup, Replica } from '../../../state/state.ts';
 import { serverWatchesOf } from '../server-watches.ts';
@@ -158,18 +158,13 @@ function alert(
   context.alerts.set(name, aboutServer(group.key, id), message, now);
 }
 
-function driftText(
-  { context, group }: Scope,
-  differences: readonly Difference[],
-  own: ServerProfile,
-): string | null {
+function driftText({ group }: Scope, differences: readonly Difference[], own: ServerProfile): string | null {
   if (differences.length === 0) return null;
   const lines = differences
     .slice(0, DIFFERENCES_PER_ALERT)
     .map(({ message, remedy }) => (remedy === null ? message : `${message}; ${remedy}`));
   if (differences.length > lines.length) lines.push(`${differences.length - lines.length} more differ`);
-  const first = context.state().featureLevel < SERVER_NOTES_LEVEL ? 'pollux tier upgrade finish, then ' : '';
-  if (differences.some(isCarried)) lines.push(`${ALIGN_ADVICE}: ${first}${commandFor(group, 'group align')}`);
+  if (differences.some(isCarried)) lines.push(`${ALIGN_ADVICE}: ${commandFor(group, 'group align')}`);
   // A setting that is rolled out through the servers' template reaches the slaves first, and copying the master's would undo it.
   const set = differences
     .filter((one) => isCarried(one) && one.code === 'settingDiffers')
@@ -341,7 +336,7 @@ export function proposeDriftNotes(context: Context, group: BrokerGroup, run: Gro
   const isLimitNew =
     memoryLimit !== null && settingsText(memoryLimit) !== settingsText(group.memoryLimit ?? {});
   if (servers.length === 0 && !isLimitNew) comparison.noteDueMs = 0;
-  else if (context.state().featureLevel >= SERVER_NOTES_LEVEL && now.monotonicMs >= comparison.noteDueMs) {
+  else if (now.monotonicMs >= comparison.noteDueMs) {
     comparison.noteDueMs = now.monotonicMs + NOTE_AGAIN_MS;
     // Not through `context.propose`: a failover must not wait for a note.
     const command = { type: 'group.noteServers', key: group.key, memoryLimit, servers } as const;

@@ -8,7 +8,6 @@ import type { Instant } from '../../../primitives/instant.ts';
 import { firstNames } from '../../../primitives/lists.ts';
 import type { ServerProfile } from '../../../promotion/server-profile.ts';
 import { checkCommand } from '../../../state/command-codec.ts';
-import { LOST_USERS_LEVEL } from '../../../state/groups/lost-users.ts';
 import type { BrokerGroup } from '../../../state/state.ts';
 
 const PROPOSE_AGAIN_MS = 2_000;
@@ -51,7 +50,7 @@ export function watchLostUsers(
   own.uncommitted = own.uncommitted.filter((name) => !lostUsers.includes(name) && !isPresent(name));
   const restored = lostUsers.filter(isPresent);
   if (own.uncommitted.length + restored.length === 0) return;
-  if (context.state().featureLevel < LOST_USERS_LEVEL || now.monotonicMs < own.dueMs) return;
+  if (now.monotonicMs < own.dueMs) return;
   own.dueMs = now.monotonicMs + PROPOSE_AGAIN_MS;
   const command = { type: 'group.noteLostUsers', key, lost: own.uncommitted, restored } as const;
   // The command is validated because the users' names come from a server. It bypasses `context.propose`, which would

@@ -34,7 +34,7 @@ export type ComparisonTerms = {
 
 type Finding = Omit<PlanFinding, 'replica'> & { readonly kind: 'problem' | 'warning' | 'change' };
 
-/** The inspected servers whose settings (profile) were read. Nodes of the first release do not read them. */
+/** The inspected servers whose settings (profile) were read. */
 const profiled = (
   servers: readonly { readonly replica: ReplicaId; readonly inspection: ServerInspection | null }[],
 ): Profiled[] =>

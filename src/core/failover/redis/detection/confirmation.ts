@@ -17,6 +17,7 @@ import { reportProbe } from '../../../detection/probe-result.ts';
 import { isGone, lostByMs, type ObserverInput, silentLinkForMs } from '../../../detection/suspicion.ts';
 import type { Context } from '../../../leader/context.ts';
 import type { Suspect } from '../../../leader/group-run.ts';
+import { BoundedMap } from '../../../primitives/bounded-map.ts';
 import type { Instant } from '../../../primitives/instant.ts';
 import { LIMITS } from '../../../primitives/limits.ts';
 import { busyTimeoutOf } from '../../../state/groups/settings.ts';
@@ -32,7 +33,7 @@ type Deferred = { readonly suspect: Suspect; readonly say: Say; readonly untilMs
 
 export class ServerConfirmations extends Confirmations<Suspect> {
   /** The callbacks of the confirmation probes in flight, by probe id. */
-  readonly #probes = new Map<number, OnObservation>();
+  readonly #probes = new BoundedMap<number, OnObservation>(LIMITS.confirmationProbes);
   /** At most `LIMITS.confirmationProbes`, each for as long as its probe would have taken. */
   readonly #deferred = new Set<Deferred>();
   readonly #context: Context;
@@ -118,8 +119,6 @@ function probeAndReport(
   const timeoutMs = probeTimeMs(observer);
   const isLast = probedMs + timeoutMs >= Math.min(CONFIRMATION_PROBE_MS, group.detectionMs);
   const probeId = context.takeId();
-  const [oldest] = probes.keys();
-  if (probes.size >= LIMITS.confirmationProbes && oldest !== undefined) probes.delete(oldest);
   probes.set(probeId, (freshProbe, at) => {
     // The group may have been removed since.
     const probed = findServer(context, suspect);

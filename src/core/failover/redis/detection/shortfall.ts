@@ -9,13 +9,12 @@ import type { GroupRun } from '../../../leader/group-run.ts';
 import { commandFor } from '../../../primitives/command-line.ts';
 import type { ReplicaId } from '../../../primitives/identifiers.ts';
 import type { Instant } from '../../../primitives/instant.ts';
-import { notToldApart } from '../../../promotion/candidates.ts';
 import { isSilent } from '../../../promotion/choice.ts';
 import type { ServerRead } from '../../../promotion/coverage.ts';
 import { isAtRest, keysOf, leastLoss, membershipOf, reasonToName } from '../../../promotion/holdings.ts';
 import { judgeRestart } from '../../../promotion/restart.ts';
 import type { BrokerGroup } from '../../../state/state.ts';
-import { asLastSeen, knowsRestarts } from '../checkpoints.ts';
+import { asLastSeen } from '../checkpoints.ts';
 import { answersWithError } from './master-texts.ts';
 
 /** Why there is no report of this server, as a phrase that follows the server's name. */
@@ -66,21 +65,10 @@ type Shortfall = {
   readonly bestOffset: bigint | null;
 };
 
-/** The servers among which an operator who accepts the loss has to choose. Null if the choice is clear. */
-export function toBeNamed(
-  context: Context,
-  group: BrokerGroup,
-  { bestOffset }: Pick<Shortfall, 'bestOffset'>,
-  reads: readonly ServerRead[],
-): { readonly why: string; readonly among: readonly ServerRead[] } | null {
-  if (!knowsRestarts(context)) {
-    if (bestOffset !== null) return null;
-    const among = notToldApart(reads);
-    if (among.length > 0) return { why: 'The offsets do not show which server has the most data', among };
-  }
+/** Why an operator who accepts the loss has to name the new master. Null if the choice is clear. */
+export function whyToName(group: BrokerGroup, reads: readonly ServerRead[]): string | null {
   const best = leastLoss(group, reads);
-  const why = best === null ? null : reasonToName(group, best, reads);
-  return why === null ? null : { why, among: reads };
+  return best === null ? null : reasonToName(group, best, reads);
 }
 
 /** Describes one server's data, to help an operator choose. */
@@ -135,21 +123,15 @@ export function shortfallText(
   ].join(' ');
   const force = (to?: string): string =>
     commandFor(group, 'group failover', { unsafe: true, to, reason: 'why the loss is accepted' });
-  const held = (servers: readonly ServerRead[]): string =>
-    servers.map((read) => holdingsText(group, read)).join('; ');
+  const held = reads.map((read) => holdingsText(group, read)).join('; ');
   const loading = reads.filter(({ report }) => report.loading).map(({ replica }) => replica);
   if (loading.length > 0)
     return `${known} Wait: ${loading.join(' and ')} may hold everything, which shows once the data is loaded. '${commandFor(group, 'group failover', { plan: true })}' shows the choices meanwhile`;
-  const equals = toBeNamed(context, group, shortfall, reads);
-  if (equals !== null) {
-    const name = knowsRestarts(context)
-      ? 'Wait for that, or name the new master'
-      : 'Name the server whose data is kept (the others are emptied)';
-    return `${known} ${equals.why}: ${held(equals.among)}. ${name}: ${force('SERVER')}`;
-  }
+  const why = whyToName(group, reads);
+  if (why !== null)
+    return `${known} ${why}: ${held}. Wait for that, or name the new master: ${force('SERVER')}`;
   const plan = commandFor(group, 'group failover', { unsafe: true, plan: true });
-  const choices =
-    knowsRestarts(context) && reads.length > 0 ? ` ${held(reads)}. '${plan}' compares them.` : '';
+  const choices = reads.length > 0 ? ` ${held}. '${plan}' compares them.` : '';
   const failing = silent.filter((id) => answersWithError(context, group, id));
   const gone = silent.filter((id) => !failing.includes(id));
   const remedies = [

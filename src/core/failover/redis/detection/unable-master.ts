@@ -14,7 +14,7 @@ import type { GroupRun } from '../../../leader/group-run.ts';
 import { commandFor } from '../../../primitives/command-line.ts';
 import type { ReplicaId } from '../../../primitives/identifiers.ts';
 import type { Instant } from '../../../primitives/instant.ts';
-import { BUSY_TIMEOUT_LEVEL, busyTimeoutOf } from '../../../state/groups/settings.ts';
+import { busyTimeoutOf } from '../../../state/groups/settings.ts';
 import { isAutomaticStopped, masterOf } from '../../../state/queries.ts';
 import type { BrokerGroup, Replica } from '../../../state/state.ts';
 import { closedSites } from '../../../state/tier/stops.ts';
@@ -103,11 +103,7 @@ function busyTrouble(subject: Subject, observer: ObserverInput): Trouble | null 
 function handleScript(subject: Subject, isDue: boolean): Trouble {
   const { context, group, run, master, now } = subject;
   const order = { server: master, task: { kind: 'endScript' }, onOutcome: () => undefined } as const;
-  if (
-    isDue &&
-    context.state().featureLevel >= BUSY_TIMEOUT_LEVEL &&
-    issueMaintenance(context, group, order, now)
-  ) {
+  if (isDue && issueMaintenance(context, group, order, now)) {
     remedyOf(run).dueMs = now.monotonicMs + END_SCRIPT_AGAIN_MS;
     context.log('warn', 'master.endingScript', { group: group.key, replica: master.id });
   }

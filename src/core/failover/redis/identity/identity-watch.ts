@@ -16,7 +16,7 @@ import type { Incarnation, ReplicaId } from '../../../primitives/identifiers.ts'
 import { type Instant, pauseMs } from '../../../primitives/instant.ts';
 import { BLACKHOLE, type ControlOutcome } from '../../../promotion/control.ts';
 import type { ServerIdentity } from '../../../promotion/identity.ts';
-import { IDENTITY_LEVEL, isBeingAdopted } from '../../../state/groups/accounts.ts';
+import { isBeingAdopted } from '../../../state/groups/accounts.ts';
 import { isBeingRestored, isLostToOtherTier } from '../../../state/queries.ts';
 import type { BrokerGroup, Replica } from '../../../state/state.ts';
 import { resistsFence } from '../retained.ts';
@@ -72,8 +72,7 @@ export function watchIdentities(
   now: Instant,
   newest: () => Instant,
 ): void {
-  if (group.kind !== 'redis' || context.state().featureLevel < IDENTITY_LEVEL || isBeingAdopted(group))
-    return;
+  if (group.kind !== 'redis' || isBeingAdopted(group)) return;
   for (const replica of group.replicas) watchReplica({ context, group, replica, now, newest }, run);
 }
 

@@ -10,7 +10,7 @@ import type { GroupRun } from '../../../leader/group-run.ts';
 import { type IdentityVerdict, judgeIdentity, type ServerIdentity } from '../../../promotion/identity.ts';
 import type { BrokerGroup } from '../../../state/state.ts';
 import { isSucceededBy } from '../../../state/tier/succession.ts';
-import { RESUME_LEVEL, type TierRank } from '../../../state/tier/succession-state.ts';
+import type { TierRank } from '../../../state/tier/succession-state.ts';
 import type { ReplicaContext } from './replica-context.ts';
 
 /** When this leader first read the mark of the successor with this id on a server. */
@@ -44,7 +44,6 @@ export function stopForRunningSuccessor(
   firstSightsOf(run).set(replica.id, firstSight);
   // A dead machine leaves its connections open, so only a probe that is newer than the first sight of the mark counts.
   const isRunning = askedMs - (identity.otherTier?.probedWithinMs ?? Infinity) > firstSight.atMs;
-  // Until the upgrade is finished, the tier cannot commit the loss of one group. Only its stop prevents a second master.
-  if (isRunning || context.state().featureLevel < RESUME_LEVEL)
+  if (isRunning)
     context.replacement.meet({ rank, provenBy: `server ${replica.id} of ${group.key}` }, now.monotonicMs);
 }

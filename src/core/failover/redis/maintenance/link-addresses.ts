@@ -15,7 +15,7 @@ import { type Instant, pauseMs } from '../../../primitives/instant.ts';
 import { nameHash } from '../../../primitives/name-hash.ts';
 import type { ControlOutcome } from '../../../promotion/control.ts';
 import type { AddressReading } from '../../../promotion/maintenance.ts';
-import { currentIpOf, RESOLVED_ADDRESSES_LEVEL } from '../../../state/groups/resolved-addresses.ts';
+import { currentIpOf } from '../../../state/groups/resolved-addresses.ts';
 import { masterOf } from '../../../state/queries.ts';
 import type { BrokerGroup, Replica } from '../../../state/state.ts';
 import { absencesOf } from './absence-state.ts';
@@ -53,7 +53,7 @@ const hasResolvableNames = ({ replicas }: BrokerGroup): boolean =>
   );
 
 export function driveLinkAddresses(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
-  if (context.state().featureLevel < RESOLVED_ADDRESSES_LEVEL || !hasMaintenance(context, group)) return;
+  if (!hasMaintenance(group)) return;
   const master = masterOf(group);
   if (master === null || !hasResolvableNames(group) || context.awaitsProposal(run, now)) return;
   const slaves = group.replicas.filter(({ id }) => {

@@ -103,7 +103,7 @@ type Link = {
 
 /** Takes the next step for each link of the group that needs one. */
 export function repairLinks(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
-  if (absencesOf(run).size === 0 || !hasMaintenance(context, group)) return;
+  if (absencesOf(run).size === 0 || !hasMaintenance(group)) return;
   for (const slave of group.replicas) {
     const absence = absencesOf(run).get(slave.id);
     const report =

@@ -94,12 +94,7 @@ function makeRoom(
   server: Replica,
   now: Instant,
 ): boolean {
-  if (
-    !hasMaintenance(context, group) ||
-    group.phase.kind !== 'active' ||
-    group.master === null ||
-    run.move !== null
-  )
+  if (!hasMaintenance(group) || group.phase.kind !== 'active' || group.master === null || run.move !== null)
     return false;
   if (run.round !== null || context.freshReport(group, group.master, now) === null) return false;
   // The task ends early once the named slave connects. No server is its own slave, so `maxclients` stays raised for the

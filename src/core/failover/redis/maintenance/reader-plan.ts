@@ -10,7 +10,6 @@ import { groupKey, type ReplicaId } from '../../../primitives/identifiers.ts';
 import { LIMITS } from '../../../primitives/limits.ts';
 import type { Command } from '../../../state/command.ts';
 import { addressesOf } from '../../../state/groups/declare.ts';
-import { READERS_LEVEL } from '../../../state/groups/readers.ts';
 import type { DeclaredReader, MetadataState } from '../../../state/state.ts';
 
 type Declared = Pick<GroupDeclaration, 'cluster' | 'name' | 'replicas'>;
@@ -80,7 +79,6 @@ function newReaders(
   declaration: Declared,
   outsiders: readonly Follower[],
 ): readonly DeclaredReader[] {
-  if (state.featureLevel < READERS_LEVEL) return [];
   const known = declaredReaders(state, declaration);
   return [...new Set(outsiders.map(({ address }) => address))]
     .map(readerAt)
@@ -97,8 +95,6 @@ function outsiderText(state: MetadataState, declaration: Declared, address: stri
   const who =
     reader.role === 'replica' ? `The replica ${address}` : `A program on ${splitAddress(address).host}`;
   const found = `${who} replicates from it and is no member.`;
-  if (state.featureLevel < READERS_LEVEL)
-    return `${found} It will be cut off. To keep it, first run: pollux tier upgrade finish`;
   if (reader.role === 'stream')
     return `${found} It will be cut off, with an alert, until it reads from a slave with an account of its own: ${command}`;
   const login =
@@ -141,9 +137,8 @@ function visitorWarnings(declaration: Declared, { servers }: GroupPlan): readonl
 export function withReaders(state: MetadataState, declaration: Declared, plan: GroupPlan): GroupPlan {
   const outsiders = outsidersOf(declaration, plan);
   const feedsOnlyReaders = (id: ReplicaId | null): boolean =>
-    state.featureLevel >= READERS_LEVEL &&
     plan.servers.find(({ replica }) => replica === id)?.inspection?.report.connectedSlaves ===
-      outsiders.filter(({ upstream }) => upstream === id).length;
+    outsiders.filter(({ upstream }) => upstream === id).length;
   const problems = plan.problems.filter(
     ({ code, replica }) => code !== 'chained' || !feedsOnlyReaders(replica),
   );

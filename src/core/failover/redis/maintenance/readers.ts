@@ -61,7 +61,7 @@ const readerWatchesOf = featureState({ create: () => new Map<ReplicaId, ReaderWa
 
 export function driveReaders(context: Context, group: BrokerGroup, run: GroupRun, now: Instant): void {
   const { readers } = group;
-  if (readers === undefined || !hasMaintenance(context, group)) return;
+  if (readers === undefined || !hasMaintenance(group)) return;
   for (const server of group.replicas) admitReaders(context, group, run, server, now);
   const watches = readerWatchesOf(run);
   for (const [user, { reader }] of watches) {
@@ -246,7 +246,7 @@ function failureText(
 /** Releasing a group deletes its readers' users. So each outside replica is told once to follow the master again. */
 export function releaseReaders(context: Context, group: BrokerGroup, now: Instant): void {
   const server = masterOf(group);
-  if (server === null || !hasMaintenance(context, group) || !context.leadership.leading) return;
+  if (server === null || !hasMaintenance(group) || !context.leadership.leading) return;
   for (const reader of group.readers ?? []) {
     if (reader.address === null || reader.sealedOrigin === null) continue;
     const fails = (why: string): void =>

@@ -3,7 +3,7 @@
 import type { Context } from '../../../leader/context.ts';
 import type { Instant } from '../../../primitives/instant.ts';
 import type { ControlOutcome } from '../../../promotion/control.ts';
-import { MAINTENANCE_LEVEL, type MaintenanceTask } from '../../../promotion/maintenance.ts';
+import type { MaintenanceTask } from '../../../promotion/maintenance.ts';
 import type { BrokerGroup, Replica } from '../../../state/state.ts';
 
 /** The most groups for which a task is repeated in one second. With more groups, `pacedMs` lengthens the interval. */
@@ -12,8 +12,7 @@ const GROUPS_PER_SECOND = 100;
 export const pacedMs = (context: Context, wantedMs: number): number =>
   Math.max(wantedMs, (context.state().groups.size * 1_000) / GROUPS_PER_SECOND);
 
-export const hasMaintenance = (context: Context, group: BrokerGroup): boolean =>
-  group.kind === 'redis' && !group.watchOnly && context.state().featureLevel >= MAINTENANCE_LEVEL;
+export const hasMaintenance = (group: BrokerGroup): boolean => group.kind === 'redis' && !group.watchOnly;
 
 export type MaintenanceOrder = {
   readonly server: Replica;

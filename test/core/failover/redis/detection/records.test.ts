@@ -191,28 +191,27 @@ describe('unprovable', () => {
     );
   });
 
-  test('at feature level 0, the server whose data is kept after a restart of all has to be named', () => {
-    const tier = adoptedGroup({}, 1, undefined, 0);
+  test('an empty server has to be named while the servers that may hold the data are down', () => {
+    const tier = adoptedGroup();
     tier.servers.kill(A2);
     tier.until(() => tier.members.join() === 'b1' && tier.group.syncSets.length === 1, 'a2 is out', 10_000);
     for (const id of [M, B1]) tier.servers.kill(id);
-    for (const id of [M, A2, B1]) tier.servers.restart(id);
-    for (const id of [M, B1]) tier.servers.of(id).keys = 1000n;
+    tier.servers.restart(A2);
     const holds =
-      /m \(last master\) holds 1000 keys.*a2 \(not in the last sync set\) holds 0 keys.*b1 \(in the last sync set\) holds 1000 keys.*pollux group failover orders --unsafe --to SERVER --reason/;
+      /a2 is empty, and m or b1 may hold the data: a2 \(not in the last sync set\) holds 0 keys.*pollux group failover orders --unsafe --to SERVER --reason/;
     tier.until(() => tier.alerts.includes('unprovable'), 'alert', 6_000);
-    tier.until(() => holds.test(tier.alert('unprovable')), 'all are listed', 6_000);
+    tier.until(() => holds.test(tier.alert('unprovable')), 'the choice is explained', 6_000);
     const refused = force(tier, true);
     assert.ok(!refused.ok);
     assert.deepEqual(
       [refused.refusal.code, refused.refusal.field, refused.refusal.expected],
-      ['unprovable', 'to', 'm, a2, b1'],
+      ['unprovable', 'to', 'a2'],
     );
     assert.match(refused.refusal.message, holds);
     assert.equal(tier.phase(), 'active 1');
-    assert.equal(tier.ask({ type: 'failover', group: KEY, to: B1, unsafe: true, by: 'eve' }).ok, true);
+    assert.equal(tier.ask({ type: 'failover', group: KEY, to: A2, unsafe: true, by: 'eve' }).ok, true);
     tier.until(() => tier.phase() === 'active 2', 'a new epoch', 5_000);
-    assert.equal(tier.group.master, B1);
+    assert.deepEqual([tier.group.master, tier.group.retained?.replicas], [A2, [M, B1]]);
   });
 
   test('a group that was fenced and cannot be proven says so in its record, and to whoever asks for a move', () => {

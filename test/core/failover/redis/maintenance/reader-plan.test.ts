@@ -11,7 +11,7 @@ import { Ledger } from '../../../state/ledger.ts';
 const declaration = { ...group(), replicas: group().replicas.slice(0, 2) };
 
 /** A master with these replicas. Its declared slave has a name, and connects from 10.0.0.2. */
-function planned(followers: readonly string[], featureLevel = 3) {
+function planned(followers: readonly string[]) {
   const follows = { address: addressOf(M), linkUp: true, syncing: false, lastReceivedSecondsAgo: 0 };
   const servers = declaration.replicas.map(({ id, site }): GroupPlan['servers'][number] => ({
     replica: id,
@@ -37,7 +37,7 @@ function planned(followers: readonly string[], featureLevel = 3) {
     },
   }));
   const plan = { fit: true, master: M, servers, problems: [], survives: [], waitCount: 1 };
-  const state = { ...new Ledger().store, featureLevel };
+  const state = new Ledger().store;
   const { fit, warnings = [] } = withReaders(state, declaration, plan);
   const readers = readerCommands(state, declaration, plan, 1).flatMap((command) =>
     command.type === 'reader.set' ? [`${command.reader.role} ${command.reader.name}`] : [],
@@ -54,12 +54,6 @@ test('a program that listens nowhere is remembered, and the plan names its comma
   const { readers, text } = planned(['10.0.0.2:6379', '10.0.0.7:0']);
   assert.deepEqual(readers, ['stream 10.0.0.7-0']);
   assert.match(text, /cut off, with an alert.*reader add orders 10.0.0.7-0 --stream/);
-});
-
-test('before an upgrade is finished, the plan says that a replica is cut off', () => {
-  const { readers, text } = planned(['10.0.0.2:6379', '10.0.0.9:6379'], 2);
-  assert.deepEqual(readers, []);
-  assert.match(text, /10.0.0.9:6379.*cut off.*upgrade finish/);
 });
 
 test('more readers than a group can keep refuse the plan', () => {
