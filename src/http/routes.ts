@@ -10,6 +10,7 @@ import type { AlertChange } from '../core/alerts/board.ts';
 import { isOutage } from '../core/alerts/outages.ts';
 import type { TierEvent } from '../core/leader/effects.ts';
 import type { NodeApi } from '../core/node/node-api.ts';
+import { BoundedMap } from '../core/primitives/bounded-map.ts';
 import {
   type ClusterName,
   clusterName,
@@ -67,7 +68,7 @@ export class RouteNews {
   readonly #limit: number;
   readonly #waiting = new Set<Waiting>();
   /** The log index at which each group's routes last changed, as far as this listener has seen it. */
-  readonly #changedAt = new Map<GroupKey, number>();
+  readonly #changedAt = new BoundedMap<GroupKey, number>(LIMITS.groups);
   readonly #unsubscribe: () => void;
   /** The raised alerts about outages, by their ids. */
   readonly #outageAlerts = new Map<string, { group: GroupKey; alert: string; epoch: Epoch }>();
@@ -134,7 +135,6 @@ export class RouteNews {
     if (event.type === 'alertRaised' || event.type === 'alertCleared') this.#noteAlert(event);
     if (event.type !== 'routesChanged') return;
     this.#changedAt.set(event.group, event.index);
-    if (this.#changedAt.size > LIMITS.groups) this.#forgetOldest();
     for (const waiting of this.#waiting) {
       // A node that lags behind may only now apply a change that the client already knows from another node.
       if (
@@ -167,12 +167,6 @@ export class RouteNews {
       const group = declared.get(key);
       return group !== undefined && masterOfCurrentEpoch(group) !== null;
     });
-  }
-
-  /** Bounds the map, which would otherwise keep every group that ever existed. */
-  #forgetOldest(): void {
-    const [oldest] = this.#changedAt.keys();
-    if (oldest !== undefined) this.#changedAt.delete(oldest);
   }
 }
 
@@ -230,13 +224,13 @@ export function idcOfClient(ports: HttpListenerPorts, address: string | undefine
 export class RouteAnswers {
   readonly #ports: HttpListenerPorts;
   readonly #news: RouteNews;
-  readonly #limit: number;
-  readonly #entries = new Map<string, Entry>();
+  /** A busy URL that was evicted is cached again with its next request. */
+  readonly #entries: BoundedMap<string, Entry>;
 
   constructor(ports: HttpListenerPorts, news: RouteNews, limit: number = LIMITS.cachedRoutes) {
     this.#ports = ports;
     this.#news = news;
-    this.#limit = limit;
+    this.#entries = new BoundedMap(limit);
   }
 
   /** Number of cached URLs; never above the limit. */
@@ -294,9 +288,9 @@ export class RouteAnswers {
     if (isCacheable && current && !linearizable && hold === null && url.length <= REMEMBERED_URL_CHARACTERS) {
       const entry = { query, byAddress, outages, revision, body };
       if (byAddress) {
-        this.#remember(url, { ...entry, body: null });
-        this.#remember(placedKey(url, query.idc), entry);
-      } else this.#remember(url, entry);
+        this.#entries.set(url, { ...entry, body: null });
+        this.#entries.set(placedKey(url, query.idc), entry);
+      } else this.#entries.set(url, entry);
     }
     return accepted(body);
   }
@@ -319,15 +313,5 @@ export class RouteAnswers {
       linearizable: consistency === 'linearizable',
       hold: after === undefined || holdMs === 0 ? null : { after, holdMs },
     });
-  }
-
-  /** Caches an entry, and evicts the oldest if the cache is full. A busy URL is cached again with its next request. */
-  #remember(key: string, entry: Entry): void {
-    this.#entries.delete(key);
-    for (const oldest of this.#entries.keys()) {
-      if (this.#entries.size < this.#limit) break;
-      this.#entries.delete(oldest);
-    }
-    this.#entries.set(key, entry);
   }
 }

@@ -8,7 +8,6 @@ import { nodeName } from '../../src/core/primitives/identifiers.ts';
 import { refused } from '../../src/core/primitives/refusal.ts';
 import { checkGrant } from '../../src/core/state/applications/grants.ts';
 import { restoreSnapshot } from '../../src/core/state/snapshot.ts';
-import { FEATURE_LEVEL, GRANTS_LEVEL } from '../../src/core/state/state-parts.ts';
 import { encodeSnapshot } from '../core/state/encoded-state.ts';
 import { type FakeNode, fakeNode } from '../http/fake-node.ts';
 import { closeListeners } from '../http/listener-fixture.ts';
@@ -77,17 +76,6 @@ test('a removal keeps the grants as its plan says, until an operator has the top
   assert.ok(!node.store.orphanedTopics.has(`default/${OWNED}`));
 });
 
-test('before the upgrade is finished only an operator can open topics by a removal, and is warned', async (t) => {
-  const { node, ask, refusal } = await openPlatform(t, GRANTS_LEVEL);
-  await refusal('upgradeUnfinished', '/v1/applications/bank', {
-    method: 'DELETE',
-    headers: headersOf('bank-owner'),
-  });
-  const { notes } = await ask(ENDPOINTS.applicationRemove, '/v1/applications/bank', { method: 'DELETE' });
-  assert.match(notes?.[0] ?? '', /open to all/);
-  assert.equal(node.store.orphanedTopics.size, 0);
-});
-
 test('a tier that does not enforce grants stays open', async (t) => {
   const { node, ask } = await openPlatform(t);
   await ask(ENDPOINTS.grantPolicySet, '/v1/grant-policy', { body: { isEnforced: false } });
@@ -99,7 +87,6 @@ test('a restore opens no topic, neither into a new tier nor without its applicat
   const { node } = await openPlatform(t);
   const backup = backupOf(node);
   const empty = fakeNode();
-  commit(empty, { type: 'tier.raiseLevel', level: FEATURE_LEVEL });
   restore(backup, empty);
   assert.deepEqual(empty.store.orphanedTopics, node.store.orphanedTopics);
 

@@ -13,7 +13,6 @@ import type { AuditEntry } from '../../src/core/access/audit.ts';
 import type { Role } from '../../src/core/access/roles.ts';
 import type { Command } from '../../src/core/state/command.ts';
 import { grantSchema } from '../../src/core/state/state.ts';
-import { FEATURE_LEVEL } from '../../src/core/state/state-parts.ts';
 import { type FakeNode, must } from '../http/fake-node.ts';
 import { type OpenListener, openListener } from '../http/listener-fixture.ts';
 import { roomyGuard } from '../net/inbound/roomy-guard.ts';
@@ -187,10 +186,9 @@ async function mockBrokerAddress(t: TestContext, { store }: FakeNode): Promise<s
 
 export type Platform = OpenListener & { readonly effects: Effect[]; readonly audit: AuditEntry[] };
 
-export async function openPlatform(t: TestContext, level = FEATURE_LEVEL): Promise<Platform> {
+export async function openPlatform(t: TestContext): Promise<Platform> {
   const rocketmq = await openRocketmq(t);
   const { node } = rocketmq;
-  commit(node, { type: 'tier.raiseLevel', level });
   const address = await mockBrokerAddress(t, node);
   const registered = SUBJECTS.filter(({ on }) => on === 'set-a' || on === 'proxies').map(({ name }) => name);
   const broker = new BrokerCaller(await rocketmq.client(), { cluster: 'rmq', name: 'set-a', address });

@@ -14,7 +14,6 @@ import {
 import { accepted, refused } from '../../src/core/primitives/refusal.ts';
 import type { Command } from '../../src/core/state/command.ts';
 import type { MetadataState } from '../../src/core/state/state.ts';
-import { GOVERNANCE_LEVEL } from '../../src/core/state/state-parts.ts';
 import type { HttpListenerPorts } from '../../src/http/endpoint.ts';
 import { RouteAnswers, RouteNews } from '../../src/http/routes.ts';
 import { systemTimers } from '../../src/platform/clock.ts';
@@ -219,7 +218,6 @@ describe('route answers', () => {
         },
         ...author,
       });
-      must(node.apply({ type: 'tier.raiseLevel', level: GOVERNANCE_LEVEL }));
       assert.equal(await limitAfter(limited(7, clusterName('other'))), undefined);
       assert.equal(await limitAfter(limited(500)), 500);
       assert.equal(await limitAfter(limited(200)), 200);

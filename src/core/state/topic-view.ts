@@ -31,7 +31,6 @@ export type TopicPlace = Holder & { readonly topic: string };
 export type TopicState = Pick<
   MetadataState,
   | 'tierId'
-  | 'featureLevel'
   | 'appliedIndex'
   | 'groups'
   | 'topics'

@@ -49,7 +49,7 @@ export type BrokerAccessPorts = {
 };
 
 export type StreamsTask = {
-  readonly state: Pick<MetadataState, 'tierId' | 'featureLevel' | 'groups'>;
+  readonly state: Pick<MetadataState, 'tierId' | 'groups'>;
   readonly topics: readonly { readonly topic: Topic; readonly declaredGroups: readonly string[] }[];
 };
 
@@ -71,7 +71,6 @@ export type SetFacts = PlaceFacts &
     readonly declaredGroups: readonly string[];
     readonly traceMasters: readonly string[];
     readonly settled: readonly SettledLetters[];
-    readonly featureLevel: number;
   };
 
 export type ExternalFacts = PlaceFacts & {
@@ -81,7 +80,6 @@ export type ExternalFacts = PlaceFacts & {
   readonly kafkaNote: KafkaNote | undefined;
   /** Whether a move is closing or has closed the topic at this place. */
   readonly isLeaving: boolean;
-  readonly featureLevel: number;
 };
 
 export type ExternalTask = { readonly external: ExternalCluster; readonly topics: readonly Topic[] };

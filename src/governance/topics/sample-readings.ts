@@ -234,7 +234,7 @@ function setConsumers(
 const NO_TRAFFIC = { queues: [], hotKey: null, overdueMs: null, meanBytes: null } as const;
 
 function setTopics(
-  { set, topics, traffic = [] }: SetSample,
+  { set, topics, traffic }: SetSample,
   groups: readonly JoinedGroup[],
   knownOf: KnownOf,
   isWanted: (topic: string) => boolean,
@@ -298,7 +298,7 @@ export function readerOfSamples(
       cluster,
       group,
       idc: value.idc,
-      master: value.master ?? '',
+      master: value.master,
       atMs: terms.nowMs - ageMs,
       failed: wanted(value.failed),
     };

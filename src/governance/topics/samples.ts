@@ -134,8 +134,6 @@ export type SampledLease = z.output<typeof leaseSchema>;
 
 const queuesSampleSchema = z.object({
   kind: z.literal('queues'),
-  /** Set if the sample is not of Streams. Nodes of 0.2.0 take the kind from it. */
-  external: z.enum(['kafka', 'rocketmq']).optional(),
   master: z.string(),
   idc: siteNameSchema.nullable(),
   topics: z.array(
@@ -173,7 +171,7 @@ const membersSampleSchema = z.object({
       isPaused: z.boolean(),
       topics: z.array(z.string()).optional(),
       held: z.array(z.object({ topic: z.string(), group: z.string(), queues: z.array(z.number()) })),
-      /** The rate at which the member's handler succeeds. Nodes of 0.4.0 leave this out. */
+      /** The rate at which the member's handler succeeds. Absent until the leader has measured it. */
       succeededPerSecond: z.number().optional(),
       /** Set once the handler has failed. `total` counts from the start of `session`, and `meter` has its recent growth. */
       failures: z.object({ session: z.string(), total: z.number(), meter: z.array(z.number()) }).optional(),
@@ -302,24 +300,22 @@ const setSampleSchema = z.object({
   undoneRewinds: z.array(vanishedSchema).optional(),
   producers: z.array(z.object({ ...clientShape, producerGroup: z.string(), address: z.string().optional() })),
   groups: z.array(groupSchema),
-  master: z.string().optional(),
+  master: z.string(),
   /** The topics of applications, without retry and dead-letter topics. */
-  traffic: z.array(topicTrafficSchema).optional(),
+  traffic: z.array(topicTrafficSchema),
   /** The broker's `autoCreateTopicEnable`. Absent if the broker did not say. */
   createsTopics: z.boolean().optional(),
   /** The broker runs in controller mode without `allAckInSyncStateSet`. Absent if it did not say. */
   acknowledgesEarly: z.boolean().optional(),
-  /** How many brokers a send waits for in that case, with the master. Nodes of 0.3.0 leave this out. */
+  /** How many brokers a send waits for in that case, with the master. */
   inSyncReplicas: z.number().optional(),
-  /** The master's runtime information, which was read `ageMs` before this sample. Nodes of 0.3.0 leave this out. */
-  runtime: z
-    .object({
-      ageMs: z.number(),
-      usage: usageSchema.nullable(),
-      hasTimerWheel: z.boolean(),
-      timerLagMs: z.number(),
-    })
-    .optional(),
+  /** The master's runtime information, which was read `ageMs` before this sample. */
+  runtime: z.object({
+    ageMs: z.number(),
+    usage: usageSchema.nullable(),
+    hasTimerWheel: z.boolean(),
+    timerLagMs: z.number(),
+  }),
 });
 export type SetSample = Replicated<typeof setSampleSchema>;
 export type Sample = QueuesSample | SetSample;
@@ -358,15 +354,15 @@ const reconciledSchema = z.object({
   traits: z.array(topicTraitsSchema),
   /** The changes that the master has refused, as messages. */
   problems: z.array(z.string()),
-  /** All of those messages, each with the name of its topic or consumer group. Nodes of 0.2.0 leave this out. */
-  refusals: z.array(z.object({ name: z.string(), message: z.string() })).optional(),
-  /** The topics that the SDK reaches through proxies. Nodes of 0.3.0 leave this out. */
-  sdk: sdkReconciledSchema.optional(),
+  /** All of those messages, each with the name of its topic or consumer group. */
+  refusals: z.array(z.object({ name: z.string(), message: z.string() })),
+  /** The topics that the SDK reaches through proxies. */
+  sdk: sdkReconciledSchema,
   /**
    * The topics that the tier has made read-only, as the brokers confirm. `reopenedWallMs` is when the tier last
-   * found that somebody else had made the topic writable. Nodes of 0.4.0 leave this field out.
+   * found that somebody else had made the topic writable.
    */
-  closedTopics: z.array(z.object({ topic: z.string(), reopenedWallMs: z.number().optional() })).optional(),
+  closedTopics: z.array(z.object({ topic: z.string(), reopenedWallMs: z.number().optional() })),
 });
 export type Reconciled = Replicated<typeof reconciledSchema>;
 

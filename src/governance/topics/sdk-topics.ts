@@ -8,7 +8,6 @@ import { pushTo } from '../../core/routing/allocate.ts';
 import { topicKey } from '../../core/state/queries.ts';
 import { requireProxiedTopic } from '../../core/state/rocketmq/proxies.ts';
 import type { ConsumerGroup, MetadataState, Topic } from '../../core/state/state.ts';
-import { TOPICS_LEVEL } from '../../core/state/state-parts.ts';
 
 /** A consumer group with a member that uses the SDK, and one topic to which that member subscribes. */
 export type SdkReader = { readonly cluster: string; readonly topic: string; readonly consumerGroup: string };
@@ -69,7 +68,7 @@ function ownTopic(
   declared: readonly ConsumerGroup[],
 ): SdkTopic[] {
   const [first] = members;
-  if (first === undefined || state.featureLevel < TOPICS_LEVEL) return [];
+  if (first === undefined) return [];
   const { cluster, topic } = first;
   const view = requireProxiedTopic(state, cluster, topic);
   if (!view?.ok) return [];

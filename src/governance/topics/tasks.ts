@@ -9,13 +9,12 @@ import { countsOn, groupsOf } from '../../core/primitives/queue-counts.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../../core/primitives/steps.ts';
 import { hasNewMaster, idcOfSet, setsOfCluster } from '../../core/state/rocketmq/broker-set-queries.ts';
-import {
-  type Broker,
-  type DeclaredTopic,
-  PLUG_IN_LEVEL,
-  type RocketmqQueueChange,
-  type SetQueues,
-  type SettledLetters,
+import type {
+  Broker,
+  DeclaredTopic,
+  RocketmqQueueChange,
+  SetQueues,
+  SettledLetters,
 } from '../../core/state/rocketmq/broker-set-state.ts';
 import { proxiesOf } from '../../core/state/rocketmq/proxies.ts';
 import { declarationInForce } from '../../core/state/rocketmq/queue-changes.ts';
@@ -169,7 +168,6 @@ function* topicsOfSet(
 
 /** The brokers of a set whose settings the worker reads and records. */
 export function recordedBrokersOf(state: MetadataState, name: GroupName): Broker[] {
-  if (state.featureLevel < PLUG_IN_LEVEL) return [];
   const brokers = [...(state.brokerSets.get(name)?.brokers.values() ?? [])];
   return brokers.filter(({ address }) => state.registrations.get(address)?.name === name);
 }

@@ -16,7 +16,7 @@ export type WritingHost = {
   readonly producerGroup: string | null;
 };
 
-export function writersIn({ producers, traffic = [] }: SetSample): WritingHost[] {
+export function writersIn({ producers, traffic }: SetSample): WritingHost[] {
   const groupsAt = new Map<string | undefined, (string | null)[]>();
   for (const { address, producerGroup } of producers) pushTo(groupsAt, address, producerGroup);
   return traffic.flatMap(({ topic, senders = [] }) =>

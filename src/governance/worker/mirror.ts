@@ -64,7 +64,6 @@ export class StateMirror {
     this.submit = ports.submit;
     this.#head = {
       tierId: null,
-      featureLevel: 0,
       appliedIndex: 0,
       node: ports.self,
       role: 'follower',
@@ -137,8 +136,8 @@ export class StateMirror {
 
   /** The calls between the threads cannot be generic, so the types of the values are restored here. */
   #assemble(): TopicState {
-    const { tierId, featureLevel, appliedIndex } = this.#head;
-    return { tierId, featureLevel, appliedIndex, ...this.#maps } as unknown as TopicState;
+    const { tierId, appliedIndex } = this.#head;
+    return { tierId, appliedIndex, ...this.#maps } as unknown as TopicState;
   }
 
   #nowMs(): number {

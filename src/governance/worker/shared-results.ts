@@ -3,9 +3,12 @@
  * a job runs once at a time, on the first node that can run it, and not again before its rest period
  * (`restMs`) is over. That bounds the load on brokers.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
 import pLimit, { type LimitFunction } from 'p-limit';
+import { BoundedMap } from '../../core/primitives/bounded-map.ts';
 import type { NodeName } from '../../core/primitives/identifiers.ts';
+import { pauseMs } from '../../core/primitives/instant.ts';
 import { accepted, type Refusal, type Result, refused } from '../../core/primitives/refusal.ts';
 import { GOVERNANCE_LIMITS } from '../topics/limits.ts';
 import {
@@ -84,7 +87,7 @@ export class SharedResults {
   /** A counter that rises whenever a job's outcome is stored. */
   revision = 0;
   readonly #ports: Ports;
-  readonly #entries = new Map<string, Entry>();
+  readonly #entries = new BoundedMap<string, Entry>(GOVERNANCE_LIMITS.results);
   readonly #refreshes = new SingleFlight<void>();
   readonly #runs = new SingleFlight<Stored>();
   readonly #lanes: Readonly<Record<Job['kind'], LimitFunction>> = {
@@ -213,7 +216,7 @@ export class SharedResults {
     const entry = this.#entryOf(job);
     const { backsOff, isShared } = JOBS[job.kind];
     const failures = finding.ok || !backsOff ? 0 : (entry.own?.failures ?? 0) + 1;
-    const backoffMs = Math.min(longestBackoffMs, shortestRestMs * 2 ** failures);
+    const backoffMs = pauseMs({ first: shortestRestMs, longest: longestBackoffMs }, failures + 1);
     const restMs = Math.max(backoffMs, budgetMs, finding.ok ? durationRestMs : 0);
     entry.own = { finding, restMs, beganMs, failures };
     if (!finding.ok) return entry.own;
@@ -234,9 +237,6 @@ export class SharedResults {
   #entryOf(job: Job): Entry {
     const key = jobKey(job);
     const entry = this.#entries.get(key) ?? { newest: null, lastFinding: null, own: null };
-    this.#entries.delete(key);
-    const [oldest] = this.#entries.keys();
-    if (oldest !== undefined && this.#entries.size >= GOVERNANCE_LIMITS.results) this.#entries.delete(oldest);
     this.#entries.set(key, entry);
     return entry;
   }

@@ -40,10 +40,8 @@ async function reconcile(
       return [`The master of ${set} has not answered in time.`];
     const done = results.read(job);
     if (!done.ok) return [done.refusal.message];
-    const { problems, refusals } = done.value.value;
-    return (
-      refusals?.flatMap(({ name, message }) => ((names?.includes(name) ?? true) ? message : [])) ?? problems
-    );
+    const { refusals } = done.value.value;
+    return refusals.flatMap(({ name, message }) => ((names?.includes(name) ?? true) ? message : []));
   };
   const problems = (await Promise.all(sets.map(problemsAt))).flat();
   return problems.length === 0

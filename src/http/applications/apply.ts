@@ -21,7 +21,7 @@ export async function commitSteps(
   steps: readonly ApplyStep[],
   decision?: ApplyCommand,
 ): Promise<Failure | null> {
-  const entries = logEntriesOf(ports.nodeApi.state().featureLevel, steps, decision);
+  const entries = logEntriesOf(steps, decision);
   for (const [position, entry] of entries.entries()) {
     const committed = await propose(ports, entry.command);
     if (!committed.ok)

@@ -4,13 +4,12 @@
  */
 import { APPLICATION_LIMITS } from '../../core/primitives/applications.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
-import { APPLY_LEVEL } from '../../core/state/applications/application.ts';
 import type { ApplyCommand } from '../../core/state/applications/transaction.ts';
 import type { Command } from '../../core/state/command.ts';
 import { jsonBytes } from '../../core/state/tagged-json.ts';
 import type { ApplyStep } from './steps.ts';
 
-/** One log entry. `steps` are the steps of the plan that its command carries out, wholly or in part. */
+/** One log entry. `steps` are the steps of the plan that its command carries out. */
 export type LogEntry = { readonly command: Command; readonly steps: readonly ApplyStep[] };
 
 /**
@@ -44,20 +43,12 @@ export function batchesOf(steps: readonly ApplyStep[]): ApplyStep[][] {
 
 /**
  * Returns the log entries of an apply. If the apply follows from an approval, that `decision` goes into the
- * first entry. Below `APPLY_LEVEL` the tier has no transactions, so each command gets an entry of its own.
+ * first entry.
  */
-export function logEntriesOf(
-  featureLevel: number,
-  steps: readonly ApplyStep[],
-  decision?: ApplyCommand,
-): LogEntry[] {
+export function logEntriesOf(steps: readonly ApplyStep[], decision?: ApplyCommand): LogEntry[] {
   const decisions = decision === undefined ? [] : [decision];
   const batches = batchesOf(steps);
-  if (featureLevel < APPLY_LEVEL || batches.length === 0)
-    return [
-      ...decisions.map((command) => ({ command, steps: [] })),
-      ...steps.flatMap((step) => step.commands.map((command) => ({ command, steps: [step] }))),
-    ];
+  if (batches.length === 0) return decisions.map((command) => ({ command, steps: [] }));
   return batches.map((batch, position) => {
     const commands = [...(position === 0 ? decisions : []), ...batch.flatMap((step) => step.commands)];
     return { command: { type: 'application.transaction', commands }, steps: batch };

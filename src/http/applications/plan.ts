@@ -6,8 +6,8 @@ import type {
 } from '../../contract/applications.ts';
 import { laneOf, shownWebhook } from '../../core/primitives/applications.ts';
 import { clusterName, consumerGroupName } from '../../core/primitives/identifiers.ts';
-import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
-import { APPLY_LEVEL, type Application } from '../../core/state/applications/application.ts';
+import { accepted, type Result } from '../../core/primitives/refusal.ts';
+import type { Application } from '../../core/state/applications/application.ts';
 import {
   approvedGrantsOf,
   inheritApprovedGrants,
@@ -16,7 +16,6 @@ import {
 import { checkRulesAct } from '../../core/state/applications/service-checks.ts';
 import { checkBrokerNames } from '../../core/state/broker-names/collisions.ts';
 import type { Occupant } from '../../core/state/broker-names/occupants.ts';
-import type { MetadataState } from '../../core/state/state.ts';
 import { findTopicView, refuseUnknownTopic } from '../../core/state/topic-view.ts';
 import { consumerGroupStep } from './consumer-group-steps.ts';
 import { droppedSteps } from './dropped-steps.ts';
@@ -80,10 +79,11 @@ function applicationStep(
   const notes = approvedGrantsOf(former)
     .filter((grant) => state.enforcesGrants && withdrawn.some((one) => isSameGrant(one, grant)))
     .map((grant) => withdrawalWarning(grant.use, `${grant.application} in ${grant.topic}`));
-  const keeping = state.featureLevel >= APPLY_LEVEL && { keepApprovedGrants: { except: withdrawn } };
   return {
     change: { kind: 'application', name, action: former ? 'update' : 'create', fields, notes },
-    commands: [{ type: 'application.set', application, ...keeping, ...author }],
+    commands: [
+      { type: 'application.set', application, keepApprovedGrants: { except: withdrawn }, ...author },
+    ],
     sets: [],
   };
 }
@@ -116,18 +116,6 @@ const tryRemovals = ({ state, usedBytes }: PlanBaseline, dropped: readonly Apply
     { state: { ...state, applications: new Map() }, usedBytes },
     dropped.map((step) => ['remove', step]),
   );
-
-/** A request stores the body as it was sent, and a node of an older release could not read these fields in it. */
-function checkFieldLevels(state: MetadataState, { application, remove }: ApplicationRequest): Result<null> {
-  if (state.featureLevel >= APPLY_LEVEL) return accepted(null);
-  const refuse = (field: string) =>
-    refused('upgradeUnfinished', 'The tier takes this setting only after `pollux tier upgrade finish`.', {
-      field,
-    });
-  const position = application.consumerGroups.findIndex(({ broadcasting }) => broadcasting !== undefined);
-  if (position >= 0) return refuse(`application.consumerGroups.${position}.broadcasting`);
-  return remove.grants === undefined ? accepted(null) : refuse('remove.grants');
-}
 
 /** Plans the topics. A topic is warned about when it gets its place, or when its application changes its class. */
 function topicSteps(planning: Planning, application: ApplicationDeclaration): Result<ApplyStep>[] {
@@ -162,8 +150,8 @@ export function planApplication(
 ): Result<ApplyStep[]> {
   const { state } = baseline;
   const { application } = request;
-  for (const checked of [checkFieldLevels(state, request), checkWithdrawals(request)])
-    if (!checked.ok) return checked;
+  const withdrawable = checkWithdrawals(request);
+  if (!withdrawable.ok) return withdrawable;
   const former = state.applications.get(`${cluster}/${application.name}`);
   const planning = { state, cluster: clusterName(cluster), owner: application.owner, former, author };
   const ownTopics = application.topics.map(({ name }) => name);

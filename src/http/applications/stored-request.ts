@@ -14,7 +14,7 @@ import { APPLICATION_LIMITS, approverText, consentText } from '../../core/primit
 import { must } from '../../core/primitives/assert.ts';
 import { clusterName, consumerGroupName } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
-import { APPLY_LEVEL, applicationKey } from '../../core/state/applications/application.ts';
+import { applicationKey } from '../../core/state/applications/application.ts';
 import { type ApplyRequest, type Consent, isOpen } from '../../core/state/applications/request.ts';
 import type { RequestCaller } from '../../core/state/applications/request-commands.ts';
 import { findRevocation } from '../../core/state/applications/revoked-requests.ts';
@@ -140,7 +140,7 @@ export function requestFor(
     fileOf(storedApplyOf(former).body) === fileOf(body) &&
     planDifferences(state, former, plan).length === 0;
   if (isRepeated) return accepted({ request: former, isNew: false });
-  if (state.featureLevel >= APPLY_LEVEL && batchesOf(plan.steps).length > 1)
+  if (batchesOf(plan.steps).length > 1)
     return refused(
       'limitReached',
       'An approval applies its request in one step, and this one is too large for that. Ask for fewer changes at a time.',
@@ -167,14 +167,11 @@ export function requestFor(
   return tried.ok ? accepted({ request, isNew: true }) : tried;
 }
 
-type Call = { readonly caller: Caller | null; readonly address: string; readonly ports: HttpListenerPorts };
+type Call = { readonly caller: Caller | null; readonly address: string };
 
-/**
- * Returns the field `caller` for the commands that add or decide a request. The field is omitted until the
- * tier's feature level supports it.
- */
-export function callerField({ caller, address, ports }: Call): { readonly caller?: RequestCaller } {
-  if (caller === null || ports.nodeApi.state().featureLevel < APPLY_LEVEL) return {};
+/** Returns the field `caller` for the commands that add or decide a request. */
+export function callerField({ caller, address }: Call): { readonly caller?: RequestCaller } {
+  if (caller === null) return {};
   const { id, sha256 } = caller.token;
   // A user of the login proxy has no stored token, so the hash is empty.
   const token = sha256 === '' ? null : { id, sha256 };

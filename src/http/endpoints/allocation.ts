@@ -31,7 +31,6 @@ import { restoredPart } from '../../core/routing/route.ts';
 import { POLL_LIMITS } from '../../core/sessions/limits.ts';
 import { findConsumerGroup } from '../../core/state/queries.ts';
 import type { MetadataState } from '../../core/state/state.ts';
-import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
 import { isWhollyPaused, termsOf } from '../../core/state/tier/consumer-groups.ts';
 import { markOf } from '../../core/streams/client-ids.ts';
 import { inSlices } from '../../platform/turns.ts';
@@ -91,7 +90,7 @@ async function coordinated(
   const { cluster, topic, consumerGroup, assignments } = preview;
   const isPoll =
     consumerGroup !== null && assignments.length > 0 && assignments.length <= POLL_LIMITS.listedMembers;
-  if (!isPoll || nodeApi.state().featureLevel < CONSUMERS_LEVEL) return accepted(preview);
+  if (!isPoll) return accepted(preview);
   const members = assignments.map(({ member, idc }) => ({ member, idc }));
   const mayRead = (member: (typeof members)[number]): boolean => {
     const terms = termsOf(nodeApi.state(), clusterName(cluster), consumerGroup, member);

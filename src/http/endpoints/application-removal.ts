@@ -2,14 +2,13 @@
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { TopicUse } from '../../core/primitives/applications.ts';
 import { firstNames } from '../../core/primitives/lists.ts';
-import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
+import { accepted } from '../../core/primitives/refusal.ts';
 import type { Application } from '../../core/state/applications/application.ts';
 import { requireApplication } from '../../core/state/applications/commands.ts';
 import { granteesOf } from '../../core/state/applications/grants.ts';
-import { ORPHANS_LEVEL } from '../../core/state/applications/orphan.ts';
 import { resolveTopic, type TopicAccess } from '../../core/state/applications/topic-access.ts';
 import type { MetadataState } from '../../core/state/state.ts';
-import { type Caller, propose, serve } from '../endpoint.ts';
+import { propose, serve } from '../endpoint.ts';
 
 const NAMES_SHOWN = 10;
 
@@ -26,10 +25,6 @@ function granteesText(access: TopicAccess, use: TopicUse): string {
 
 function topicNotes(state: MetadataState, { cluster, topics }: Application): string[] {
   if (topics.length === 0) return [];
-  if (state.featureLevel < ORPHANS_LEVEL)
-    return [
-      `Warning: the tier's upgrade is not finished, so these topics lose their grants and are open to all: ${namesOf(topics)}.`,
-    ];
   const kept = topics
     .flatMap(({ name }) => resolveTopic(state, cluster, name) ?? [])
     .map(
@@ -44,42 +39,30 @@ function topicNotes(state: MetadataState, { cluster, topics }: Application): str
   ];
 }
 
-function planOfRemoval(
-  state: MetadataState,
-  application: Application,
-  caller: Caller | null,
-): Result<string[]> {
-  const { name, topics, consumerGroups } = application;
-  const opensTopics = state.enforcesGrants && state.featureLevel < ORPHANS_LEVEL && topics.length > 0;
-  if (opensTopics && caller?.grant.role === 'owner')
-    return refused(
-      'upgradeUnfinished',
-      `Until \`pollux tier upgrade finish\`, removing ${name} would open its topics to all applications. Wait for that, or ask an operator.`,
-    );
+function removalNotes(state: MetadataState, application: Application): string[] {
+  const { name, consumerGroups } = application;
   const notes = topicNotes(state, application);
   if (consumerGroups.length > 0)
     notes.push(`Tokens of ${name} can no longer join its consumer groups: ${namesOf(consumerGroups)}.`);
-  return accepted(notes);
+  return notes;
 }
 
 export const applicationRemovalPlan = serve(
   ENDPOINTS.applicationRemovalPlan,
-  ({ parameters, query, caller, ports }) => {
+  ({ parameters, query, ports }) => {
     const state = ports.nodeApi.state();
     const found = requireApplication(state, query.cluster, parameters.application);
-    const notes = found.ok ? planOfRemoval(state, found.value, caller) : found;
-    return notes.ok ? accepted({ notes: notes.value }) : notes;
+    return found.ok ? accepted({ notes: removalNotes(state, found.value) }) : found;
   },
 );
 
 export const applicationRemove = serve(
   ENDPOINTS.applicationRemove,
-  async ({ parameters, query, caller, by, ports }) => {
+  async ({ parameters, query, by, ports }) => {
     const state = ports.nodeApi.state();
     const found = requireApplication(state, query.cluster, parameters.application);
     if (!found.ok) return found;
-    const notes = planOfRemoval(state, found.value, caller);
-    if (!notes.ok) return notes;
+    const notes = removalNotes(state, found.value);
     const { cluster, name } = found.value;
     const committed = await propose(ports, {
       type: 'application.remove',
@@ -88,6 +71,6 @@ export const applicationRemove = serve(
       by,
       wallMs: ports.clock.now().wallMs,
     });
-    return committed.ok ? accepted({ ...committed.value, notes: notes.value }) : committed;
+    return committed.ok ? accepted({ ...committed.value, notes }) : committed;
   },
 );

@@ -126,7 +126,7 @@ type PlanCall = {
   readonly ports: HttpListenerPorts;
 };
 
-/** Before grants are enforced, an owner of all applications may adopt, as in 0.2.0. */
+/** Before grants are enforced, an owner of all applications may adopt. */
 function isOwner({ caller, ports }: PlanCall): boolean {
   const { enforcesGrants, requiresApproval } = ports.nodeApi.state();
   return (

@@ -3,7 +3,7 @@
 import { brokersText } from '../../core/primitives/figure-text.ts';
 import { groupBy } from '../../core/primitives/lists.ts';
 import { hasRemoteMember, masterBrokerOf } from '../../core/state/rocketmq/broker-set-queries.ts';
-import { type BrokerSet, PLUG_IN_LEVEL } from '../../core/state/rocketmq/broker-set-state.ts';
+import type { BrokerSet } from '../../core/state/rocketmq/broker-set-state.ts';
 import {
   brokersAtRisk,
   LOSS_RISKS,
@@ -36,15 +36,11 @@ function producerLines(state: MetadataState, set: BrokerSet): ProtectionLine[] {
     const isKnown = broker.hasPlugIn === true || state.registrations.has(broker.address);
     return lossRisksOf(state, set, broker)[0] ?? (isKnown ? 'none' : 'unregistered');
   });
-  const upgrade =
-    state.featureLevel < PLUG_IN_LEVEL
-      ? "; the tier records plug-ins and settings only after 'pollux tier upgrade finish'"
-      : '';
   const protections = {
     none: `every member of the sync state set has the message, ${whoFollows(set)}; ${whereNow(set)}`,
     countsCopies: `nothing: such a master ${LOSS_RISKS.countsCopies} (pollux alerts explain brokerCountsCopies)`,
-    dropsSlaves: `not against a cut: such a master ${LOSS_RISKS.dropsSlaves} (pollux alerts explain brokerDropsSlaves)${upgrade}`,
-    unread: `unknown: such a master ${LOSS_RISKS.unread}${upgrade}`,
+    dropsSlaves: `not against a cut: such a master ${LOSS_RISKS.dropsSlaves} (pollux alerts explain brokerDropsSlaves)`,
+    unread: `unknown: such a master ${LOSS_RISKS.unread}`,
     unregistered: 'unknown until the broker registers again: from 5.4.0 on, it needs the plug-in',
   };
   return [...byRisk].map(([risk, alike]) => ({

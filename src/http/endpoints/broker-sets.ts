@@ -21,7 +21,6 @@ import {
   type BrokerSetRecord,
   type NamedSet,
   NO_ROLE_ID,
-  PLUG_IN_LEVEL,
   type Registration,
 } from '../../core/state/rocketmq/broker-set-state.ts';
 import { lockoutGapIn, readinessGapsOf } from '../../core/state/rocketmq/readiness.ts';
@@ -165,11 +164,8 @@ function brokersOf({ controlled, registrations }: KnownSet): BrokerRow[] {
 }
 
 /** What the tier has recorded about a broker's plug-in and settings. */
-function recordedOf(
-  state: MetadataState,
-  broker: Broker | undefined,
-): Pick<BrokerRow, 'hasPlugIn' | 'minInSyncReplicas'> {
-  if (broker === undefined || state.featureLevel < PLUG_IN_LEVEL) return {};
+function recordedOf(broker: Broker | undefined): Pick<BrokerRow, 'hasPlugIn' | 'minInSyncReplicas'> {
+  if (broker === undefined) return {};
   const { hasPlugIn = false, minInSyncReplicas } = broker;
   return { hasPlugIn, ...(minInSyncReplicas !== undefined && { minInSyncReplicas }) };
 }
@@ -189,7 +185,7 @@ function brokerSetDetailView(
     ...brokerSetSummaryView(state, set),
     brokers: brokersOf(set).map((broker) => ({
       ...broker,
-      ...recordedOf(state, controlled?.brokers.get(broker.id ?? 0)),
+      ...recordedOf(controlled?.brokers.get(broker.id ?? 0)),
       ...seenOf(broker.address, controlled, seen.evidence),
     })),
     writePermission: named?.writePermission ?? null,

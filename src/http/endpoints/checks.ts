@@ -5,7 +5,6 @@ import { accepted } from '../../core/primitives/refusal.ts';
 import type { BrokerSet } from '../../core/state/rocketmq/broker-set-state.ts';
 import { limitedTopicsOn } from '../../core/state/rocketmq/kind-queries.ts';
 import type { BrokerGroup } from '../../core/state/state.ts';
-import { TOPICS_LEVEL } from '../../core/state/state-parts.ts';
 import { inSlices, mapInSteps } from '../../platform/turns.ts';
 import { serve } from '../endpoint.ts';
 import { checkBrokerConfigs } from './broker-configs.ts';
@@ -36,8 +35,7 @@ function brokersOf(nodeApi: NodeApi, { cluster, name, brokers }: BrokerSet): Rea
 }
 
 async function rateLimitHooks(nodeApi: NodeApi): Promise<AnswerOf<'checks'>['rateLimitHooks']> {
-  const mayAsk = nodeApi.isCurrent() && nodeApi.state().featureLevel >= TOPICS_LEVEL;
-  const reply = mayAsk ? await nodeApi.submit({ type: 'javaCallers', of: 'brokers' }) : null;
+  const reply = nodeApi.isCurrent() ? await nodeApi.submit({ type: 'javaCallers', of: 'brokers' }) : null;
   if (!reply?.ok || reply.value.kind !== 'javaCallers' || !reply.value.isComplete) return null;
   const heard = new Set(
     reply.value.callers.flatMap((one) =>

@@ -17,7 +17,6 @@ import { checkMayCreate } from '../../core/state/applications/ownership.ts';
 import { resolveTopic } from '../../core/state/applications/topic-access.ts';
 import { checkBrokerNames } from '../../core/state/broker-names/collisions.ts';
 import type { ConsumerGroup, MetadataState } from '../../core/state/state.ts';
-import { CONSUMERS_LEVEL, GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
 import {
   isWhollyPaused,
   requireConsumerGroup,
@@ -46,8 +45,6 @@ import {
 } from './rocketmq-groups.ts';
 import { inCluster } from './topics.ts';
 
-const hasSettings = ({ featureLevel }: MetadataState): boolean => featureLevel >= CONSUMERS_LEVEL;
-
 function consumerGroupView(
   state: MetadataState,
   group: ConsumerGroup,
@@ -64,7 +61,6 @@ function consumerGroupView(
     declaresBroadcasting: _declaresBroadcasting,
     ...declared
   } = group;
-  if (!hasSettings(state)) return declared;
   return {
     ...declared,
     ...(brokerSets.length > 0 && { brokerSets }),
@@ -86,12 +82,7 @@ export const consumerGroupList = serve(ENDPOINTS.consumerGroupList, async ({ que
     return consumerGroupView(nodeApi.state(), group, sets);
   };
   const consumerGroups = await inSlices(mapInSteps(items, viewOf));
-  const state = nodeApi.state();
-  return accepted({
-    consumerGroups,
-    ...(hasSettings(state) && { refusesUndeclared: state.refusesUndeclared }),
-    ...next,
-  });
+  return accepted({ consumerGroups, refusesUndeclared: nodeApi.state().refusesUndeclared, ...next });
 });
 
 export const consumerGroupGet = serve(
@@ -143,7 +134,7 @@ export const consumerGroupAdd = serveBody(ENDPOINTS.consumerGroupAdd, async ({ q
     name: consumerGroupName(name),
     ...settings,
     ...known.value,
-    ...(hasSettings(ports.nodeApi.state()) && { author: { by, wallMs: ports.clock.now().wallMs } }),
+    author: { by, wallMs: ports.clock.now().wallMs },
   } as const;
   const named = checkBrokerNames(ports.nodeApi.state(), [command]);
   return named.ok ? proposeForSets(ports, command, brokerSetsOf(state, query.cluster)) : named;
@@ -213,11 +204,10 @@ export const consumerGroupPause = serveBody(ENDPOINTS.consumerGroupPause, async 
 
 export const consumerGroupResume = serveBody(ENDPOINTS.consumerGroupResume, (call) => {
   const { scope } = call.body;
-  const sets = call.ports.nodeApi.state().featureLevel >= GOVERNANCE_LEVEL ? setsFor(call, scope) : [];
   return proposeForSets(
     call.ports,
     { type: 'consumerGroup.resume', ...changeOf(call), scope: scope && scopeOf(scope) },
-    sets,
+    setsFor(call, scope),
   );
 });
 

@@ -7,7 +7,6 @@ import { accepted, refused } from '../../core/primitives/refusal.ts';
 import type { Command } from '../../core/state/command.ts';
 import { findTopic } from '../../core/state/queries.ts';
 import type { ExternalCluster } from '../../core/state/state.ts';
-import { TOPICS_LEVEL } from '../../core/state/state-parts.ts';
 import { isRecount } from '../../core/state/tier/topic-changes.ts';
 import { externalOf } from '../change-plans/remarks.ts';
 import type { HttpListenerPorts } from '../endpoint.ts';
@@ -42,15 +41,6 @@ export const externalClusterSet = serveBody(ENDPOINTS.externalClusterSet, ({ que
       `No broker of a set ${brokerSet} has registered; \`pollux status\` shows all sets.`,
       { field: 'brokerSet' },
     );
-  // A node of 0.2.0 would accept a topic on proxies without a broker set, and its state would diverge.
-  if (
-    body.kind === 'rocketmq' &&
-    brokerSet === undefined &&
-    ports.nodeApi.state().featureLevel < TOPICS_LEVEL
-  )
-    return refused('upgradeUnfinished', 'Proxies need a broker set until `pollux tier upgrade finish`.', {
-      field: 'brokerSet',
-    });
   const addresses = body.addresses.map(({ idc, address }) => ({ idc: siteName(idc), address }));
   const external = {
     key: keyOf(query, body.name),

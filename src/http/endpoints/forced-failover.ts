@@ -6,8 +6,6 @@ import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { replicaId } from '../../core/primitives/identifiers.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
 import { judgeRetained, needsConfirmation } from '../../core/promotion/unreplicated-writes.ts';
-import { checkLevels } from '../../core/state/command-rule.ts';
-import { RESTARTS_LEVEL } from '../../core/state/groups/restart-state.ts';
 import { retainedOf } from '../../core/state/groups/restarts.ts';
 import { highestEpoch } from '../../core/state/queries.ts';
 import {
@@ -24,13 +22,6 @@ import {
 export const failoverPlan = serveBody(
   ENDPOINTS.failoverPlan,
   async ({ parameters, query, body, ports: { nodeApi } }) => {
-    // Check the feature level first, because a leader of an older release does not know this request.
-    const known = checkLevels(
-      { type: 'failover plans' },
-      { command: RESTARTS_LEVEL },
-      nodeApi.state().featureLevel,
-    );
-    if (!known.ok) return known;
     const reply = await nodeApi.submit({
       type: 'failoverPlan',
       group: keyOf(query, parameters.group),

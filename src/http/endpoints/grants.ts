@@ -26,7 +26,7 @@ type Use = {
 };
 
 /** Returns, for each topic in `uses`, its current grants extended by the grants that these uses need. */
-export function grantsAllowing(state: MetadataState, uses: readonly Use[]): TopicGrantsAnswer[] {
+function grantsAllowing(state: MetadataState, uses: readonly Use[]): TopicGrantsAnswer[] {
   const byTopic = new Map<string, TopicGrantsAnswer>();
   for (const { cluster, topic, use, application } of uses) {
     const found = ownerOfTopic(state, cluster, topic);

@@ -8,9 +8,8 @@ import type { GroupKey } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { flawOfPassword } from '../../core/primitives/secret-strength.ts';
-import { checkLevels } from '../../core/state/command-rule.ts';
 import { afterSetAccess, type SetAccess } from '../../core/state/groups/access.ts';
-import { ACCESS_LEVEL, type GroupAccess, hasLogin } from '../../core/state/groups/access-state.ts';
+import { type GroupAccess, hasLogin } from '../../core/state/groups/access-state.ts';
 import { accountsOf } from '../../core/state/groups/accounts.ts';
 import { refuseUnknownReplica } from '../../core/state/groups/group-changes.ts';
 import { masterOf } from '../../core/state/queries.ts';
@@ -48,11 +47,10 @@ export function sealerOf(
   request: AccessRequest | undefined,
 ): Result<((group: GroupKey) => GroupAccess) | undefined> {
   if (request === undefined || Object.keys(request).length === 0) return accepted(undefined);
-  const { featureLevel } = ports.nodeApi.state();
   const servers = requireServers(ports);
   if (!servers.ok) return servers;
-  const known = checkLevels({ type: "a group's own login or TLS" }, { command: ACCESS_LEVEL }, featureLevel);
-  for (const checked of [known, checkSteeringSecret(ports)]) if (!checked.ok) return checked;
+  const secret = checkSteeringSecret(ports);
+  if (!secret.ok) return secret;
   const flaw = flawOfTls(servers.value, request);
   if (flaw !== null)
     return refused('invalidRequest', `The TLS settings cannot be used: ${flaw}.`, { field: 'access.tls' });

@@ -11,7 +11,6 @@ import { replicaId } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { isSetAside, whyNeeded } from '../../core/promotion/draining.ts';
 import { ruleOfMembers, waitCountForAnyMaster } from '../../core/promotion/write-rule.ts';
-import { checkLevel } from '../../core/state/command.ts';
 import { checkNoTopics } from '../../core/state/groups/declare.ts';
 import { afterAdd, afterOrder } from '../../core/state/groups/server-changes.ts';
 import { settingsAfter } from '../../core/state/groups/settings.ts';
@@ -71,17 +70,17 @@ function withServers(state: MetadataState, before: BrokerGroup, { add }: Changes
 }
 
 function withSettings(
-  { nodeApi, probeIntervalMs = 0 }: HttpListenerPorts,
+  { probeIntervalMs = 0 }: HttpListenerPorts,
   group: BrokerGroup,
   { change }: Changes,
 ): Result<BrokerGroup> {
   if (change === undefined) return accepted(group);
   const command = groupSetCommand(group.key, change, NO_AUTHOR);
-  const known = checkLevel(command, nodeApi.state().featureLevel);
-  if (!known.ok) return known;
   const { detectionMs } = change;
   const detectable =
-    detectionMs === undefined ? known : checkDetection({ options: { probeIntervalMs } }, detectionMs);
+    detectionMs === undefined
+      ? accepted(null)
+      : checkDetection({ options: { probeIntervalMs } }, detectionMs);
   return detectable.ok ? accepted({ ...group, ...settingsAfter(group, command) }) : detectable;
 }
 

@@ -36,10 +36,8 @@ import { accepted, type Result, refused } from '../../core/primitives/refusal.ts
 import type { ServerInspection } from '../../core/promotion/control.ts';
 import { publishedWaitCount, timeFenceOf } from '../../core/promotion/write-rule.ts';
 import { type WriteTerms, writeTermsOf } from '../../core/routing/route.ts';
-import { checkLevels } from '../../core/state/command-rule.ts';
-import { IDENTITY_LEVEL } from '../../core/state/groups/accounts.ts';
 import { checkUsersIn } from '../../core/state/groups/releases.ts';
-import { changeOf, checkBusyTimeout, settingsOf } from '../../core/state/groups/settings.ts';
+import { changeOf, settingsOf } from '../../core/state/groups/settings.ts';
 import { activeSyncSet, isAutomaticStopped, masterOf } from '../../core/state/queries.ts';
 import type { BrokerGroup, GroupPhase, MetadataState, Replica } from '../../core/state/state.ts';
 import { inSlices, mapInSteps } from '../../platform/turns.ts';
@@ -317,8 +315,6 @@ export const groupAdd = serveBody(ENDPOINTS.groupAdd, async ({ query, body, by, 
   if (!declaration.ok) return declaration;
   const known = checkUsersIn(ports.nodeApi.state(), body.usersIn);
   if (!known.ok) return known;
-  const timeLimit = checkBusyTimeout(ports.nodeApi.state().featureLevel, body.patienceMs);
-  if (!timeLimit.ok) return timeLimit;
   const seal = sealerOf(ports, body.access);
   if (!seal.ok) return seal;
   if (seal.value !== undefined && body.kind !== 'redis')
@@ -459,9 +455,6 @@ export const groupChange = serveBody(
 export const replicaTake = serveBody(
   ENDPOINTS.replicaTake,
   async ({ parameters, query, body, by, ports }) => {
-    const { featureLevel } = ports.nodeApi.state();
-    const known = checkLevels({ type: 'server take' }, { command: IDENTITY_LEVEL }, featureLevel);
-    if (!known.ok) return known;
     const reply = await ports.nodeApi.submit({
       type: 'takeReplica',
       group: keyOf(query, parameters.group),

@@ -6,7 +6,6 @@ import type { HeartbeatAnswer, heartbeatRequestSchema } from '../../contract/hea
 import type { Heartbeat, HeartbeatOrders } from '../../core/leader/requests.ts';
 import { incarnation, lineage, replicaId } from '../../core/primitives/identifiers.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
-import { GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
 import { keyOf, serveBody, unexpectedReply } from '../endpoint.ts';
 
 const ordersView = ({ accept, history, acknowledge, ...orders }: HeartbeatOrders): HeartbeatAnswer => ({
@@ -37,9 +36,6 @@ function reportOf(body: z.output<typeof heartbeatRequestSchema>): Pick<Heartbeat
 export const heartbeat = serveBody(ENDPOINTS.heartbeat, async ({ query, body, ports }) => {
   if (body.protocol !== 2 && body.kept !== undefined)
     return refused('invalidRequest', 'A heartbeat with `kept` needs `"protocol": 2`.', { field: 'protocol' });
-  // A leader of an older release would answer without saying where to truncate.
-  if (body.protocol === 2 && ports.nodeApi.state().featureLevel < GOVERNANCE_LEVEL)
-    return refused('upgradeUnfinished', 'Nodes speak protocol 2 only after `pollux tier upgrade finish`.');
   const reply = await ports.nodeApi.submit({
     type: 'heartbeat',
     heartbeat: {

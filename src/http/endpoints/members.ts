@@ -6,7 +6,6 @@ import { nodeName, siteName } from '../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { type TierMember, tierMemberSchema } from '../../core/state/state.ts';
 import { type MemberOrder, type MemberPlan, memberOrderSchema } from '../../core/state/tier/member-plan.ts';
-import { MEMBERS_LEVEL } from '../../core/state/tier/members.ts';
 import { type HttpListenerPorts, parsePart, serve, serveBody, unexpectedReply } from '../endpoint.ts';
 import { nodesOf } from './status.ts';
 
@@ -56,11 +55,7 @@ async function changeMembers(
   { plan, allowOneSite }: Terms,
   by: string,
 ): Promise<Result<MemberChangeAnswer>> {
-  // A leader closes the connection of a node that forwards a request which it cannot parse.
-  if (ports.nodeApi.state().featureLevel < MEMBERS_LEVEL) {
-    const why = 'Members cannot change before the upgrade is finished: run `pollux tier upgrade finish`.';
-    return refused('upgradeUnfinished', why);
-  }
+  // Validate the order here, because a leader closes the connection of a node that forwards a request which it cannot parse.
   const valid = parsePart('body', memberOrderSchema, order);
   if (!valid.ok) return valid;
   const configured = ports.nodes().filter((node) => tierMemberSchema.safeParse(node).success);

@@ -3,7 +3,7 @@ import type { DrillPlanRow } from '../../core/leader/requests.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { stepsDownSafely } from '../../core/state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerSet } from '../../core/state/rocketmq/broker-set-state.ts';
-import { needsOldMaster, suspendsTransactionChecks } from '../../core/state/rocketmq/open-transactions.ts';
+import { needsOldMaster } from '../../core/state/rocketmq/open-transactions.ts';
 import { brokersAtRisk } from '../../core/state/rocketmq/predictions.ts';
 import { movableSet } from '../../core/state/site-moves/drill-queries.ts';
 import type { MetadataState } from '../../core/state/state.ts';
@@ -48,9 +48,8 @@ export function brokerSetWarnings(state: MetadataState, moves: readonly SetMove[
   const setsWhere = (isConcerned: (set: BrokerSet, successor?: Broker) => boolean) =>
     moves.filter(({ set, to }) => isConcerned(set, to)).map(({ set }) => ({ group: set.key }));
   const all = setsWhere(() => true);
-  const prevention = suspendsTransactionChecks(state)
-    ? "pollux prevents that by raising the master's transactionTimeOut during the move, unless the transaction sets CHECK_IMMUNITY_TIME_IN_SECONDS or the broker refuses the change"
-    : 'pollux prevents that only after `pollux tier upgrade finish`';
+  const prevention =
+    "pollux prevents that by raising the master's transactionTimeOut during the move, unless the transaction sets CHECK_IMMUNITY_TIME_IN_SECONDS or the broker refuses the change";
   return [
     ...warningOf(
       setsWhere((set) => brokersAtRisk(state, set, 'countsCopies').length > 0),

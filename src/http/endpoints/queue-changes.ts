@@ -7,7 +7,6 @@ import type { QueueChangePlan } from '../../contract/queue-changes.ts';
 import { groupName } from '../../core/primitives/identifiers.ts';
 import { isSameLayout, layoutAfter, type QueueRequest } from '../../core/primitives/queue-counts.ts';
 import { accepted, type Result } from '../../core/primitives/refusal.ts';
-import { checkLevel } from '../../core/state/command.ts';
 import { beginningOf, declaredQueuesOf } from '../../core/state/tier/topic-changes.ts';
 import type { TopicView } from '../../core/state/topic-view.ts';
 import { requireTopicView } from '../../core/state/topic-view.ts';
@@ -80,10 +79,9 @@ async function beginOnTopic({
     wallMs: ports.clock.now().wallMs,
   } as const;
   const state = ports.nodeApi.state();
-  const level = checkLevel(command, state.featureLevel);
-  if (level.ok && topic.change === undefined && isSameLayout(topic.queues, to))
+  if (topic.change === undefined && isSameLayout(topic.queues, to))
     return { ok: true, value: { ...layouts, isBegun: false, notes: [], warnings: [] }, lookedOnly: true };
-  const possible = level.ok ? beginningOf(state, topic, to, body.unsafe) : level;
+  const possible = beginningOf(state, topic, to, body.unsafe);
   if (!possible.ok) return possible;
   const counted = await checkRecount(ports, command);
   if (!counted.ok) return counted;

@@ -4,13 +4,9 @@ import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { handBackToSentinels } from '../../core/adoption/hand-back.ts';
 import { isNamed } from '../../core/alerts/board.ts';
 import { accepted, refused } from '../../core/primitives/refusal.ts';
-import { AS_FOUND_LEVEL } from '../../core/state/groups/as-found.ts';
 import { planRelease } from '../../core/state/groups/release-plan.ts';
 import { keyOf, propose, requireGroup, serve, serveBody } from '../endpoint.ts';
 import { requireServers } from './group-access.ts';
-
-const DURING_UPGRADE =
-  'Until `pollux tier upgrade finish`, each server is tried once and keeps its role. An unreachable server is reported only in the log.';
 
 export const releaseGet = serve(ENDPOINTS.releaseGet, ({ parameters, query, ports: { nodeApi } }) => {
   const key = keyOf(query, parameters.group);
@@ -30,7 +26,6 @@ export const releaseGet = serve(ENDPOINTS.releaseGet, ({ parameters, query, port
   const changed = group.kind === 'redis' && !group.watchOnly ? group.replicas : [];
   const servers = changed.map(({ id, endpoints }) => {
     const { changes, warnings } = planRelease(group, id, release !== undefined);
-    if (nodeApi.state().featureLevel < AS_FOUND_LEVEL) warnings.push(DURING_UPGRADE);
     const givenBack = release?.givenBack.find(({ replica }) => replica === id);
     const alert = givenBack === undefined ? alerts.find(({ subject }) => subject.server === id) : undefined;
     return {

@@ -14,7 +14,6 @@ import { type ResolvedTopic, resolveTopic } from '../../core/state/applications/
 import { setsMeantBy } from '../../core/state/rocketmq/broker-set-queries.ts';
 import { RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
 import type { MetadataState } from '../../core/state/state.ts';
-import { GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
 import { refuseUnknownTopic } from '../../core/state/topic-view.ts';
 import type { Reposition, Repositioned } from '../../governance/topics/reposition.ts';
 import { type Caller, type HttpListenerPorts, propose, readBarrier, serveBody } from '../endpoint.ts';
@@ -159,8 +158,6 @@ async function reposition(
   if (!to.ok) return to;
   const current = await readBarrier(ports);
   if (!current.ok) return current;
-  if (ports.nodeApi.state().featureLevel < GOVERNANCE_LEVEL)
-    return refused('upgradeUnfinished', 'Nodes rewind and skip only after `pollux tier upgrade finish`.');
   const names = body.topics === undefined ? await topicsReadBy(call) : accepted(body.topics);
   const topics = names.ok ? permittedTopics(call, names.value) : names;
   if (!topics.ok) return topics;

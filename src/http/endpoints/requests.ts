@@ -3,22 +3,20 @@
  * consent of a topic's owner or of an operator.
  */
 import { ENDPOINTS } from '../../contract/endpoints.ts';
-import type { RequestAnswer, TopicGrantsAnswer } from '../../contract/grants.ts';
+import type { RequestAnswer } from '../../contract/grants.ts';
 import { permits, permitsAll } from '../../core/access/roles.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { firstNames, sortedBy } from '../../core/primitives/lists.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
-import { APPLY_LEVEL, applicationKey } from '../../core/state/applications/application.ts';
-import { type ApplyRequest, type Consent, isOpen } from '../../core/state/applications/request.ts';
+import { applicationKey } from '../../core/state/applications/application.ts';
+import { type ApplyRequest, isOpen } from '../../core/state/applications/request.ts';
 import { requireOpenRequest } from '../../core/state/applications/request-commands.ts';
 import { findRevocation } from '../../core/state/applications/revoked-requests.ts';
-import type { MetadataState } from '../../core/state/state.ts';
 import { inSlices, mapInSteps } from '../../platform/turns.ts';
 import { appliedOutcome, commitSteps, confirmSteps } from '../applications/apply.ts';
 import { type CheckedPlan, checkedPlan } from '../applications/checked-plan.ts';
 import { callerField, consentLines, planDifferences, storedApplyOf } from '../applications/stored-request.ts';
 import { type HttpListenerPorts, serve, serveBody } from '../endpoint.ts';
-import { grantsAllowing } from './grants.ts';
 
 const DIFFERENCES_NAMED = 5;
 
@@ -81,23 +79,6 @@ async function unchangedPlan(ports: HttpListenerPorts, request: ApplyRequest): P
   );
 }
 
-/**
- * Returns the grants that the approver has to add to its application's file. From `APPLY_LEVEL` on there are
- * none, because the tier stores approved grants separately from the file.
- */
-function grantsToList(
-  state: MetadataState,
-  request: ApplyRequest,
-  given: readonly Consent[],
-): TopicGrantsAnswer[] {
-  if (state.featureLevel >= APPLY_LEVEL) return [];
-  const { cluster, name: application } = request;
-  const uses = given.flatMap(({ kind: use, name: topic }) =>
-    use === 'read' || use === 'write' ? { cluster, topic, use, application } : [],
-  );
-  return grantsAllowing(state, uses);
-}
-
 export const requestDecide = serveBody(ENDPOINTS.requestDecide, async (call) => {
   const { body, caller, by, ports } = call;
   const { id } = call.parameters;
@@ -132,8 +113,8 @@ export const requestDecide = serveBody(ENDPOINTS.requestDecide, async (call) => 
     ...callerField(call),
   });
   if (failure?.isFirstEntry) return { ok: false, refusal: failure.refusal };
-  const grants = grantsToList(ports.nodeApi.state(), request, given);
-  const answer = { ...answerOf({ ...request, consents, ...(isLast && { decision }) }, wallMs), grants };
+  // The tier stores approved grants apart from the approver's file, so that file has to list none.
+  const answer = { ...answerOf({ ...request, consents, ...(isLast && { decision }) }, wallMs), grants: [] };
   if (!isLast || !decision.isApproved) return accepted(answer);
   const changes = await confirmSteps(ports, request.cluster, storedApplyOf(request).body, steps, failure);
   return appliedOutcome({ ...answer, changes });

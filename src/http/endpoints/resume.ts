@@ -2,10 +2,7 @@
 import { serversToAsk } from '../../backup/server-tests.ts';
 import { type AnswerOf, ENDPOINTS } from '../../contract/endpoints.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
-import type { Command } from '../../core/state/command.ts';
 import { refuseOtherSuccessor } from '../../core/state/tier/succession.ts';
-import { RESUME_LEVEL } from '../../core/state/tier/succession-state.ts';
-import { memberReleases, planRaise } from '../../core/state/tier/upgrade.ts';
 import { type HttpListenerPorts, serveBody } from '../endpoint.ts';
 
 type Checked = Pick<AnswerOf<'tierResume'>, 'askedServers' | 'silentServers'>;
@@ -33,20 +30,6 @@ async function checkNoOtherTierProbes({ nodeApi, servers }: HttpListenerPorts): 
   );
 }
 
-/** A stopped tier refuses `pollux tier upgrade finish`, so a tier that stopped under 0.5.0 finishes its upgrade here. */
-function upgradeFirst({ nodeApi, version, peers }: HttpListenerPorts): Result<readonly Command[]> {
-  const state = nodeApi.state();
-  if (state.featureLevel >= RESUME_LEVEL) return accepted([]);
-  const members = memberReleases(state, { node: nodeApi.status().node, release: version }, peers());
-  // A node that was recovered never connects again. The handshake keeps out any absent node of an older release.
-  const raise = planRaise(members.filter(({ connected }) => connected));
-  if (raise.ok) return accepted([raise.value]);
-  return refused(
-    raise.refusal.code,
-    'This tier stays stopped, because a running node has an older release. Upgrade it, and try again.',
-  );
-}
-
 export const tierResume = serveBody(ENDPOINTS.tierResume, async ({ body, by, ports }) => {
   const { nodeApi, clock } = ports;
   const successor = nodeApi.successor?.() ?? null;
@@ -56,21 +39,16 @@ export const tierResume = serveBody(ENDPOINTS.tierResume, async ({ body, by, por
       `Nothing was changed, because the tier of ${nodeApi.status().node} has not stopped.`,
     );
   if (successor.rank.id !== body.successor) return refuseOtherSuccessor(successor.rank, body.successor);
-  const upgrade = upgradeFirst(ports);
-  if (!upgrade.ok) return upgrade;
   const isGone = await checkNoOtherTierProbes(ports);
   if (!isGone.ok) return isGone;
-  const plan = { finishesUpgrade: upgrade.value.length > 0, ...isGone.value };
+  const plan = { finishesUpgrade: false, ...isGone.value };
   if (!body.unsafe) return { ...accepted({ resumed: false, ...plan }), lookedOnly: true } as const;
-  const resume = {
+  const command = {
     type: 'tier.resume',
     successorId: body.successor,
     by,
     wallMs: clock.now().wallMs,
   } as const;
-  for (const command of [...upgrade.value, resume]) {
-    const committed = await nodeApi.submit({ type: 'propose', command, untilApplied: true });
-    if (!committed.ok) return committed;
-  }
-  return accepted({ resumed: true, ...plan });
+  const committed = await nodeApi.submit({ type: 'propose', command, untilApplied: true });
+  return committed.ok ? accepted({ resumed: true, ...plan }) : committed;
 });

@@ -13,7 +13,6 @@ import { isPausedMember } from '../../core/routing/library-assignment.ts';
 import { setsOfCluster } from '../../core/state/rocketmq/broker-set-queries.ts';
 import { RETRY_PREFIX } from '../../core/state/rocketmq/topic-queries.ts';
 import type { ConsumerGroup, MetadataState } from '../../core/state/state.ts';
-import { GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
 import { isWhollyPaused, requireConsumerGroup } from '../../core/state/tier/consumer-groups.ts';
 import { markOf } from '../../core/streams/client-ids.ts';
 import { type HttpListenerPorts, parsePart } from '../endpoint.ts';
@@ -37,14 +36,7 @@ const isRocketmqOnly = (state: MetadataState, cluster: string): boolean =>
 export function checkCluster(state: MetadataState, cluster: string, name: string): Result<null> {
   const [place] = state.topicQueues.get(RETRY_PREFIX + name) ?? [];
   const home = place && state.namedSets.get(place.name)?.cluster;
-  if (brokerSetsOf(state, cluster).length > 0) {
-    return state.featureLevel >= GOVERNANCE_LEVEL
-      ? accepted(null)
-      : refused(
-          'upgradeUnfinished',
-          'pollux creates and pauses consumer groups on RocketMQ brokers only after `pollux tier upgrade finish`.',
-        );
-  }
+  if (brokerSetsOf(state, cluster).length > 0) return accepted(null);
   if (home === undefined || hasStreams(state, cluster)) return accepted(null);
   const why = `Cluster ${cluster} has no brokers, and ${name} is a consumer group of the RocketMQ cluster ${home}: add ${optionsText({ cluster: home })}`;
   return refused('invalidRequest', why, { field: 'cluster' });

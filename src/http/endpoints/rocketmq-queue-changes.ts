@@ -8,7 +8,6 @@ import {
   type QueueRequest,
 } from '../../core/primitives/queue-counts.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
-import { checkLevel } from '../../core/state/command.ts';
 import type { RocketmqQueueChange } from '../../core/state/rocketmq/broker-set-state.ts';
 import { beginningOf, currentLayout, layoutAfterAbort } from '../../core/state/rocketmq/queue-changes.ts';
 import { requireRocketmqTopic } from '../../core/state/rocketmq/topic-queries.ts';
@@ -55,8 +54,8 @@ export async function beginOnRocketmq(
     by,
     wallMs: ports.clock.now().wallMs,
   } as const;
-  for (const checked of [checkLevel(command, state.featureLevel), checkSets(state, change.value)])
-    if (!checked.ok) return checked;
+  const checked = checkSets(state, change.value);
+  if (!checked.ok) return checked;
   const layouts = { topic: name, from: [...from], to: [...to] };
   if (isSameLayout(from, to))
     return { ok: true, value: { ...layouts, isBegun: false, notes: [], warnings: [] }, lookedOnly: true };

@@ -10,7 +10,6 @@ import { firstNames } from '../../core/primitives/lists.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { stalledWaitCount } from '../../core/promotion/draining.ts';
 import { interruptedTopics } from '../../core/site-moves/set-redirects.ts';
-import { checkLevel } from '../../core/state/command.ts';
 import {
   type Prediction,
   predictedMsOf,
@@ -118,10 +117,8 @@ async function planRotation(
   terms: RotationTerms,
 ): Promise<Result<RotationPlanAnswer>> {
   const { nodeApi } = ports;
-  // Check the feature level first, because a leader of an older release would close the connection on this request.
-  const begin = { type: 'rotation.begin', rotationId: 'plan', terms, by: '', wallMs: 0 } as const;
-  for (const checked of [checkLevel(begin, nodeApi.state().featureLevel), checkTerms(nodeApi.state(), terms)])
-    if (!checked.ok) return checked;
+  const checked = checkTerms(nodeApi.state(), terms);
+  if (!checked.ok) return checked;
   const reply = await nodeApi.submit({ type: 'rotationPlan', terms });
   if (!reply.ok) return reply;
   if (reply.value.kind !== 'rotationPlan') return unexpectedReply('rotationPlan', reply.value);

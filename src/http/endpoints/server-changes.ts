@@ -4,8 +4,6 @@ import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { ClientReply, ClientRequest } from '../../core/leader/requests.ts';
 import { replicaId } from '../../core/primitives/identifiers.ts';
 import { refused } from '../../core/primitives/refusal.ts';
-import { checkLevels } from '../../core/state/command-rule.ts';
-import { SERVER_CHANGES_LEVEL } from '../../core/state/groups/server-change-state.ts';
 import { pendingOf } from '../../core/state/groups/server-changes.ts';
 import type { BrokerGroup, MetadataState } from '../../core/state/state.ts';
 import { replicaIdSchema } from '../../core/state/state-parts.ts';
@@ -30,12 +28,6 @@ async function submit(
   ports: HttpListenerPorts,
   request: Extract<ClientRequest, { type: 'addReplica' | 'orderReplica' }>,
 ) {
-  const known = checkLevels(
-    { type: 'changes of replicas' },
-    { command: SERVER_CHANGES_LEVEL },
-    ports.nodeApi.state().featureLevel,
-  );
-  if (!known.ok) return known;
   let reply = await ports.nodeApi.submit(request);
   for (let tries = 1; isBusy(reply) && tries < WHILE_BUSY.tries; tries += 1) {
     await new Promise<void>((resolve) => ports.timers.after(WHILE_BUSY.pauseMs, resolve));

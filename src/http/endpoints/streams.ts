@@ -4,7 +4,6 @@ import { ENDPOINTS } from '../../contract/endpoints.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { lacksGrant, type PermittedTopic } from '../../core/state/applications/grants.ts';
 import { setsToSample } from '../../core/state/rocketmq/kind-queries.ts';
-import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
 import { checkOperation, requireTopicView } from '../../core/state/topic-view.ts';
 import { groupsWithUndeclaredStreams } from '../../governance/topics/backlogs.ts';
 import type { SettleAction } from '../../governance/topics/messages/dead-letters.ts';
@@ -90,8 +89,6 @@ export const backlogList = serve(ENDPOINTS.backlogList, async ({ query, ports })
   const state = ports.nodeApi.state();
   if (setsToSample(state, cluster, topic).length > 0) return ports.governance.backlogs(query);
   if (!current.ok) return current;
-  if (state.featureLevel < CONSUMERS_LEVEL)
-    return refused('upgradeUnfinished', 'Nodes read Streams only after `pollux tier upgrade finish`.');
   const able = topic === undefined ? accepted(null) : requireTopicView(state, cluster, topic);
   if (groupsWithUndeclaredStreams(state, ports.nodeApi.alerts(), cluster).length === 0) {
     if (!able.ok) return able;

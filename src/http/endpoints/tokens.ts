@@ -5,7 +5,7 @@ import { whyNoScope } from '../../core/access/roles.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import { MAKE_SECRET_COMMAND, weaknessOfToken } from '../../core/primitives/secret-strength.ts';
-import { grantOf, isTokenValid, ROLES_LEVEL } from '../../core/state/tier/tokens.ts';
+import { grantOf, isTokenValid } from '../../core/state/tier/tokens.ts';
 import {
   type Caller,
   type HttpListenerPorts,
@@ -31,11 +31,10 @@ function authorship({
   const isDeveloper = ports.access?.isForDevelopment === true && !isTokenValid({ tokens }, presented);
   const standIn = isDeveloper ? [...tokens.values()].find((one) => grantOf(one).role === 'admin') : undefined;
   const token = standIn ?? presented;
-  const namesUser = author !== token.id && ports.nodeApi.state().featureLevel >= ROLES_LEVEL;
   return {
     by: { id: token.id, sha256: token.sha256 },
     wallMs: ports.clock.now().wallMs,
-    ...(namesUser && { author }),
+    ...(author !== token.id && { author }),
   };
 }
 
@@ -80,7 +79,7 @@ export const tokenAdd = serveBody(ENDPOINTS.tokenAdd, async (call) => {
   if (!sha256.ok) return sha256;
   const author = authorship(call);
   const expiresWallMs = validForMs === undefined ? null : author.wallMs + validForMs;
-  // An admin's token without expiry has no grant, so that it can be added before an upgrade is finished.
+  // An admin's token without expiry is stored without a grant.
   const limited = role !== 'admin' || expiresWallMs !== null;
   const grant = { role, scope: [...new Set(scope)], expiresWallMs };
   const command = {

@@ -9,7 +9,6 @@ import { ownerOfTopic } from '../../core/state/applications/grants.ts';
 import { checkMayCreate } from '../../core/state/applications/ownership.ts';
 import { checkBrokerNames } from '../../core/state/broker-names/collisions.ts';
 import type { MetadataState, Topic } from '../../core/state/state.ts';
-import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
 import { declaredQueuesOf } from '../../core/state/tier/topic-changes.ts';
 import { retentionOf } from '../../core/state/tier/topics.ts';
 import { inSlices, mapInSteps } from '../../platform/turns.ts';
@@ -18,7 +17,7 @@ import { keyOf, propose, requireTopic, serve, serveBody, withFieldNamed } from '
 export const queuesView = (queues: Topic['queues']): TopicAnswer['queues'] =>
   queues.map((one) => ({ ...one, group: keyParts(one.group).group }));
 
-function topicView({ featureLevel }: MetadataState, topic: Topic): TopicAnswer {
+function topicView(topic: Topic): TopicAnswer {
   const {
     retention,
     change,
@@ -32,7 +31,7 @@ function topicView({ featureLevel }: MetadataState, topic: Topic): TopicAnswer {
   } = topic;
   return {
     ...fixed,
-    ...(featureLevel >= CONSUMERS_LEVEL && { retention: retentionOf({ retention }) }),
+    retention: retentionOf({ retention }),
     queues: queuesView(declaredQueuesOf(topic)),
     ...(change && { changingGroups: queuesView(topic.queues).map(({ group }) => group) }),
   };
@@ -54,7 +53,7 @@ export const inCluster =
 
 export const topicList = serve(ENDPOINTS.topicList, async ({ query, ports: { nodeApi } }) => {
   const { items, ...next } = await inSlices(pageOf(nodeApi.state().topics, query, inCluster(query.cluster)));
-  const topics = await inSlices(mapInSteps(items, (topic) => topicView(nodeApi.state(), topic)));
+  const topics = await inSlices(mapInSteps(items, topicView));
   return accepted({ topics, ...next });
 });
 
@@ -63,7 +62,7 @@ export const topicGet = serve(ENDPOINTS.topicGet, ({ parameters, query, ports: {
   const topic = requireTopic(state, query.cluster, parameters.topic);
   if (!topic.ok) return topic;
   return accepted({
-    ...topicView(state, topic.value),
+    ...topicView(topic.value),
     ...applicationField(state, query.cluster, parameters.topic),
   });
 });

@@ -58,6 +58,17 @@ export function samplesOf({ queueOn, ageMs = 0, ...group }: Scene): Aged<SetSamp
     };
     const place = { kind: 'rocketmq', cluster: CLUSTER, set, idc: set === BROKER_A ? IDC_A : IDC_B } as const;
     const topics = [{ topic: 'orders', messages: queue.end }];
-    return { ageMs, value: { ...place, topics, producers: [], groups: [billing] } };
+    return {
+      ageMs,
+      value: {
+        ...place,
+        topics,
+        producers: [],
+        master: '',
+        traffic: [],
+        runtime: { ageMs: 0, usage: null, hasTimerWheel: false, timerLagMs: 0 },
+        groups: [billing],
+      },
+    };
   });
 }

@@ -16,6 +16,9 @@ const RECONCILED = {
   restoredTopics: [],
   traits: [],
   problems: [],
+  refusals: [],
+  sdk: { topics: [], adoptedGroups: [] },
+  closedTopics: [],
 };
 
 const sampleOf = (scene: Scene): SetSample => samplesOf(scene)[0]?.value ?? assert.fail('no sample');

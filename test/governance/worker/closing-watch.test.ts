@@ -7,7 +7,6 @@ import { clusterName, groupKey, groupName, topicName } from '../../../src/core/p
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
 import { ownershipOf } from '../../../src/core/state/applications/ownership.ts';
 import type { Command } from '../../../src/core/state/command.ts';
-import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import type { TopicBroker } from '../../../src/governance/brokers/port.ts';
 import { placeholderTopic } from '../../../src/governance/brokers/streams/undeclared.ts';
 import type { ClosingCheck, WritableOutcome } from '../../../src/governance/topics/closings.ts';
@@ -51,14 +50,8 @@ class World {
   #alerts: readonly AlertFinding[] = [];
   #nowMs = 0;
 
-  constructor(level = FEATURE_LEVEL) {
-    this.ledger = new Ledger().accept(
-      bootstrap,
-      { type: 'tier.raiseLevel', level },
-      declareKafka('old'),
-      declareKafka('new'),
-      declareTopic(),
-    );
+  constructor() {
+    this.ledger = new Ledger().accept(bootstrap, declareKafka('old'), declareKafka('new'), declareTopic());
     const nodeApi = { state: () => this.ledger.store };
     this.#watch = new ClosingWatch({
       node: {
@@ -189,10 +182,6 @@ test('an old topic that another declaration uses is left open', async () => {
   const world = new World().move('new', 'finished');
   world.ledger.accept(declareKafka('old', clusterName('other')), declareTopic(clusterName('other')));
   assert.deepEqual([await world.after(), world.topic.leftClusters], ['open', undefined]);
-});
-
-test('a tier that can still roll back to 0.4.0 stores no left cluster', () => {
-  assert.equal(new World(9).move('new', 'finished').topic.leftClusters, undefined);
 });
 
 test("a topic that somebody else's setting keeps closed is alerted until it opens", async () => {

@@ -9,36 +9,33 @@ import { SharedResults } from '../../../src/governance/worker/shared-results.ts'
 import { BROKER_A } from '../../core/state/broker-set-fixture.ts';
 
 const SELF = nodeName('far');
-const OF_FORMER_RELEASE: Reconciled = {
+const RECONCILED: Reconciled = {
   kind: 'reconcile',
   masterEpoch: 1,
   deletedTopics: [],
   restoredTopics: [],
   traits: [],
   problems: [],
+  refusals: [],
+  sdk: { topics: [], adoptedGroups: [] },
+  closedTopics: [],
 };
-const COMPLETE: Reconciled = { ...OF_FORMER_RELEASE, sdk: { topics: [], adoptedGroups: [] } };
 
-async function runnersIfNearestAnswers(answer: Reconciled): Promise<string[]> {
+test('the nearest node reconciles a set', async () => {
   const runners: string[] = [];
-  const runAt = async (runner: string, result: Reconciled) => {
+  const runAt = async (runner: string) => {
     runners.push(runner);
-    return { finding: accepted(result), restMs: 0, ageMs: 0 };
+    return { finding: accepted(RECONCILED), restMs: 0, ageMs: 0 };
   };
   const results = new SharedResults({
     self: SELF,
-    run: () => runAt(SELF, COMPLETE),
-    peers: { run: (peer) => runAt(peer, answer), share: () => undefined },
+    run: () => runAt(SELF),
+    peers: { run: runAt, share: () => undefined },
     nowMs: () => 0,
   });
   const node = {
     watchedSets: async () => [{ set: BROKER_A, nodes: ['near', SELF] }],
   } as unknown as RemoteNode;
-  assert.deepEqual(await setKeeperOf(node, results, SELF).reconcile(BROKER_A), accepted(COMPLETE));
-  return runners;
-}
-
-test("the nearest node reconciles a set, and the requester only if that node leaves the SDK's topics out", async () => {
-  assert.deepEqual(await runnersIfNearestAnswers(COMPLETE), ['near']);
-  assert.deepEqual(await runnersIfNearestAnswers(OF_FORMER_RELEASE), ['near', 'far']);
+  assert.deepEqual(await setKeeperOf(node, results, SELF).reconcile(BROKER_A), accepted(RECONCILED));
+  assert.deepEqual(runners, ['near']);
 });

@@ -4,7 +4,6 @@ import { clusterName, groupKey, groupName, siteName } from '../../../src/core/pr
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { refused } from '../../../src/core/primitives/refusal.ts';
 import { finish } from '../../../src/core/primitives/steps.ts';
-import { GRANTS_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { setTaskOf } from '../../../src/governance/topics/tasks.ts';
 import { must } from '../fake-node.ts';
 import { closeListeners, openListener } from '../listener-fixture.ts';
@@ -94,23 +93,41 @@ test('a commit that is not confirmed is printed as unknown, and not as failed', 
   }
 });
 
-test('a file that exceeds one log entry is applied in several', async () => {
-  const { node, admin } = await openTier();
+function largeFile() {
   const names = Array.from({ length: 200 }, (_, number) => `name-${number}`);
   const each = (settings: object) => Object.fromEntries(names.map((name) => [name, settings]));
-  const file = {
+  return {
     name: 'large',
     owner: 'x'.repeat(500),
     topics: each({ queues: QUEUES }),
     consumerGroups: each({}),
   };
+}
+
+test('a file that exceeds one log entry is applied in several', async () => {
+  const { node, admin } = await openTier();
+  const file = largeFile();
   const before = node.store.appliedIndex;
   assert.match(await succeeded(admin.apply(file)), /401 changes applied/);
   assert.equal(node.store.appliedIndex, before + 2);
   await succeeded(admin.apply(file, '--detailed-exitcode'));
 });
 
-test('a file says that a RocketMQ group broadcasts, once the upgrade is finished', async () => {
+test('an apply whose second entry fails says what was done, and the next apply continues', async () => {
+  const { node, admin } = await openTier();
+  const commit = node.apply.bind(node);
+  node.apply = (command) =>
+    node.store.applications.size > 0 ? refused('limitReached', 'No room.') : commit(command);
+  const { stdout } = await admin.apply(largeFile(), '--json');
+  const changes: readonly { readonly outcome: string }[] = JSON.parse(stdout).environments[0].changes;
+  const outcomes = changes.map(({ outcome }) => outcome);
+  assert.deepEqual([...new Set(outcomes)], ['done', 'failed']);
+  node.apply = commit;
+  const failed = outcomes.filter((outcome) => outcome === 'failed').length;
+  assert.match(await succeeded(admin.apply(largeFile())), new RegExp(`\\b${failed} changes applied`));
+});
+
+test('a file says that a RocketMQ group broadcasts', async () => {
   const { node, admin } = await openTier();
   const file = { name: 'cache', cluster: 'live', consumerGroups: { refresh: { broadcasting: true } } };
   const isBroadcasting = () => {
@@ -129,8 +146,6 @@ test('a file says that a RocketMQ group broadcasts, once the upgrade is finished
     await refusalOf(admin.apply({ ...file, cluster: 'default' })),
     /Only RocketMQ's consumers broadcast/,
   );
-  node.store.featureLevel = GRANTS_LEVEL;
-  assert.match(await refusalOf(admin.apply(file)), /upgradeUnfinished.*refresh\.broadcasting/s);
 });
 
 test('an export says what its file cannot describe', async () => {

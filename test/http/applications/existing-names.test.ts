@@ -4,9 +4,7 @@ import { afterEach, test } from 'node:test';
 import { clusterName, groupName } from '../../../src/core/primitives/identifiers.ts';
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
 import { finish } from '../../../src/core/primitives/steps.ts';
-import { BROKER_NAMES_LEVEL } from '../../../src/core/state/applications/transaction.ts';
 import { commandSchema } from '../../../src/core/state/command.ts';
-import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { collisionAlerts } from '../../../src/governance/topics/collision-alerts.ts';
 import { alike, registration } from '../../core/state/broker-set-fixture.ts';
 import { must, TOKEN } from '../fake-node.ts';
@@ -27,8 +25,8 @@ const onRocketmq = (name: string, group: string, topic: string, topics = [topic]
   consumerGroups: { [group]: { topics } },
 });
 
-async function open(featureLevel = FEATURE_LEVEL) {
-  const tier = await openTier(featureLevel);
+async function open() {
+  const tier = await openTier();
   const addresses = [{ idc: 'idc-a', address: '127.0.0.1:9092' }];
   const external = { key: 'default/events', kind: 'kafka', addresses };
   must(
@@ -45,30 +43,28 @@ async function open(featureLevel = FEATURE_LEVEL) {
   return { ...tier, pay: ownerOf('pay'), shop: ownerOf('shop'), brokersHaveGroup };
 }
 
-for (const level of [BROKER_NAMES_LEVEL - 1, FEATURE_LEVEL]) {
-  test(`at feature level ${level}, no file and no move takes a group's dead-letter topic`, async () => {
-    const { pay, shop, admin } = await open(level);
-    await succeeded(pay.apply(LEDGER));
-    assert.match(await refusalOf(shop.apply(LETTERS, '--plan')), SHARES_LETTERS);
-    assert.match(await refusalOf(admin.apply(LETTERS)), /\(application shop\) and .* \(application pay\)/);
-    await succeeded(shop.apply({ name: 'shop', topics: { 'ledger.dead-letters': { queues: QUEUES } } }));
-    const move = shop.pollux('topic', 'move', 'ledger.dead-letters', '--to', 'events', '--plan');
-    assert.match(await refusalOf(move), SHARES_LETTERS);
-    const similar = admin.pollux('topic', 'add', 'ledger_dead-letters', '--queues', 'events=1');
-    assert.match(await refusalOf(similar), /Kafka allows only one/);
-    const probe = shop.apply({ name: 'shop', topics: { 'pollux.probe': ON_KAFKA } });
-    assert.match(await refusalOf(probe), /a system topic/);
-  });
+test("no file and no move takes a group's dead-letter topic", async () => {
+  const { pay, shop, admin } = await open();
+  await succeeded(pay.apply(LEDGER));
+  assert.match(await refusalOf(shop.apply(LETTERS, '--plan')), SHARES_LETTERS);
+  assert.match(await refusalOf(admin.apply(LETTERS)), /\(application shop\) and .* \(application pay\)/);
+  await succeeded(shop.apply({ name: 'shop', topics: { 'ledger.dead-letters': { queues: QUEUES } } }));
+  const move = shop.pollux('topic', 'move', 'ledger.dead-letters', '--to', 'events', '--plan');
+  assert.match(await refusalOf(move), SHARES_LETTERS);
+  const similar = admin.pollux('topic', 'add', 'ledger_dead-letters', '--queues', 'events=1');
+  assert.match(await refusalOf(similar), /Kafka allows only one/);
+  const probe = shop.apply({ name: 'shop', topics: { 'pollux.probe': ON_KAFKA } });
+  assert.match(await refusalOf(probe), /a system topic/);
+});
 
-  test(`at feature level ${level}, no file and no command shares a retry topic`, async () => {
-    const { pay, shop, admin } = await open(level);
-    const shares = /both need the topic %RETRY%GID_ledger_cards/;
-    await succeeded(pay.apply(onRocketmq('pay', 'GID_ledger', 'cards')));
-    assert.match(await refusalOf(shop.apply(onRocketmq('shop', 'GID', 'ledger_cards'))), shares);
-    const group = admin.pollux('consumer-group', 'add', 'GID_ledger_cards', '--cluster', 'live');
-    assert.match(await refusalOf(group), shares);
-  });
-}
+test('no file and no command shares a retry topic', async () => {
+  const { pay, shop, admin } = await open();
+  const shares = /both need the topic %RETRY%GID_ledger_cards/;
+  await succeeded(pay.apply(onRocketmq('pay', 'GID_ledger', 'cards')));
+  assert.match(await refusalOf(shop.apply(onRocketmq('shop', 'GID', 'ledger_cards'))), shares);
+  const group = admin.pollux('consumer-group', 'add', 'GID_ledger_cards', '--cluster', 'live');
+  assert.match(await refusalOf(group), shares);
+});
 
 test('of two applies that were planned at the same time, the second is refused as a whole', async () => {
   const { node, pay, shop } = await open();

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { afterEach, test } from 'node:test';
-import { GRANTS_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { must, TOKEN } from '../fake-node.ts';
 import { closeListeners } from '../listener-fixture.ts';
 import { beforeNextCommit, openTeams, QUEUES, refusalOf, SHOP, succeeded } from './tier-fixture.ts';
@@ -102,13 +101,13 @@ test('a token that is revoked during its plan leaves no request', async () => {
   assert.deepEqual(await requests(), []);
 });
 
-test("before the upgrade is finished, approvals work as they did, but not for a revoked token's request", async () => {
-  const { admin, shop, pay, mayRead } = await openTeams(GRANTS_LEVEL);
+test("a revoked token's request that an earlier release has left open is not approved", async () => {
+  const { node, admin, shop, pay } = await openTeams();
   const id = await shop.request(SHOP);
+  const open = new Map(node.store.requests);
   await succeeded(admin.pollux('tier', 'token', 'revoke', 'shop'));
+  for (const [key, request] of open) node.store.requests.set(key, request);
   assert.match(await refusalOf(pay.approve(id)), /the token shop was revoked or rotated after/);
-  assert.match(await succeeded(pay.approve(await admin.request(SHOP))), /Add these lines.*read: \[shop\]/s);
-  assert.equal(mayRead('shop', 'payments'), true);
 });
 
 test('an approval whose apply is refused is not spent', async () => {

@@ -14,7 +14,6 @@ import type { ClientRow } from '../../../src/core/leader/session-requests.ts';
 import { clusterName, groupName } from '../../../src/core/primitives/identifiers.ts';
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
 import { checkGrant } from '../../../src/core/state/applications/grants.ts';
-import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import type { Backlog } from '../../../src/governance/topics/backlogs.ts';
 import type { GovernancePort } from '../../../src/governance/worker/governance-port.ts';
 import { runLine, type Said } from '../../cli/run-against.ts';
@@ -46,8 +45,8 @@ export async function refusalOf(running: Promise<Said>): Promise<string> {
   return stderr;
 }
 
-function preparedNode(featureLevel: number, clients: readonly ClientRow[]): FakeNode {
-  const node = fakeNode(featureLevel);
+function preparedNode(clients: readonly ClientRow[]): FakeNode {
+  const node = fakeNode();
   node.store.enforcesGrants = true;
   const list = { isComplete: true, isDealt: true, clients, leftOff: 0, undeclared: [] };
   node.answer = ({ type }) =>
@@ -89,9 +88,9 @@ function userOf(url: string, token: string) {
   };
 }
 
-export async function openTier(featureLevel = FEATURE_LEVEL) {
+export async function openTier() {
   const clients: ClientRow[] = [];
-  const node = preparedNode(featureLevel, clients);
+  const node = preparedNode(clients);
   /**
    * The answers of the fake governance worker. By default, it finds no undeclared topics or consumer groups
    * on the brokers. A function is called with the query.
@@ -154,8 +153,8 @@ export const SHOP = { name: 'shop', consumerGroups: { mailer: { topics: ['paymen
  * Opens a tier with three teams. `pay` owns the topic `payments`, and `stock` owns the topic `goods`. `shop`
  * has a token, but no application yet.
  */
-export async function openTeams(featureLevel = FEATURE_LEVEL) {
-  const tier = await openTier(featureLevel);
+export async function openTeams() {
+  const tier = await openTier();
   const pay = tier.user('pay');
   const stock = tier.user('stock');
   await succeeded(pay.apply(PAY));

@@ -6,7 +6,6 @@ import { siteName } from '../../../src/core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../../src/core/primitives/refusal.ts';
 import { ranksOf } from '../../../src/core/state/applications/priority.ts';
 import { groupsOfDrill } from '../../../src/core/state/site-moves/drills.ts';
-import { GOVERNANCE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { termsOf } from '../../../src/core/state/tier/consumer-groups.ts';
 import { registration } from '../../core/state/broker-set-fixture.ts';
 import { IDLE_GOVERNANCE } from '../fake-governance.ts';
@@ -110,18 +109,6 @@ describe('POST /v1/applications', () => {
     assert.deepEqual(await apply(HEAD, remove), ['remove billing done', 'remove paid done']);
     const { topics, consumerGroups } = node.store.applications.get('default/shop') ?? {};
     assert.deepEqual([topics, consumerGroups, await apply(HEAD, remove)], [[], [], []]);
-  });
-
-  it('says what was done before a failure, and continues with the next apply', async () => {
-    const { node, apply } = await open();
-    // At later levels an apply is one transaction.
-    node.store.featureLevel = GOVERNANCE_LEVEL;
-    const commit = node.apply.bind(node);
-    node.apply = (command) =>
-      command.type === 'topic.add' ? refused('noLeader', 'No leader.') : commit(command);
-    assert.deepEqual(await apply(SHOP), ['create shop done', 'create paid failed', 'create billing skipped']);
-    node.apply = commit;
-    assert.deepEqual(await apply(SHOP), ['create paid done', 'create billing done']);
   });
 
   it('adopts what is listed as unowned, on Streams and on RocketMQ', async () => {

@@ -5,7 +5,6 @@ import type { Role } from '../../../src/core/access/roles.ts';
 import { aboutBrokerSet } from '../../../src/core/alerts/subject.ts';
 import { groupKey, nodeName } from '../../../src/core/primitives/identifiers.ts';
 import { accepted, refused } from '../../../src/core/primitives/refusal.ts';
-import { PLUG_IN_LEVEL } from '../../../src/core/state/rocketmq/broker-set-state.ts';
 import { grantSchema } from '../../../src/core/state/state.ts';
 import type { GovernancePort } from '../../../src/governance/worker/governance-port.ts';
 import { brokerFactText } from '../../../src/reports/details.ts';
@@ -32,8 +31,8 @@ describe('broker sets', () => {
   const path = '/v1/broker-sets';
 
   /** broker-a: three brokers, 1 is master, 2 in the other IDC and in sync; broker-b only registers. */
-  function node(featureLevel?: number): FakeNode {
-    const fake = fakeNode(featureLevel);
+  function node(): FakeNode {
+    const fake = fakeNode();
     const commands = [
       applyId(1),
       applyId(2),
@@ -111,7 +110,7 @@ describe('broker sets', () => {
     });
 
     it('shows brokers, registrations, elections and alerts of one set, and what its clients get', async () => {
-      const fake = node(0);
+      const fake = node();
       fake.alertRows = [
         alertOf('shortage', aboutBrokerSet(groupKey(CLUSTER, BROKER_A)), 'a'),
         alertOf('shortage', aboutBrokerSet(groupKey(CLUSTER, BROKER_B)), 'b'),
@@ -149,7 +148,7 @@ describe('broker sets', () => {
         ['a'],
       );
       const told = set.protection.map(({ client, protection }) => `${client}: ${protection}`).join('\n');
-      assert.match(told, /from brokers 1, 2, 3: unknown: .*only after 'pollux tier upgrade finish'/);
+      assert.match(told, /from brokers 1, 2, 3: unknown: such a master /);
       const named = await ask(ENDPOINTS.brokerSetGet, `${path}/broker-b`);
       assert.deepEqual(
         named.brokers.map(({ id, role, registration: said }) => [id, role, said?.zone]),
@@ -161,7 +160,6 @@ describe('broker sets', () => {
     it('says which brokers run the plug-in and protect producers, and where a message is held now', async () => {
       const fake = node();
       const note = { type: 'brokerSet.noteBroker', name: BROKER_A, brokerId: 2 } as const;
-      must(fake.apply({ type: 'tier.raiseLevel', level: PLUG_IN_LEVEL }));
       must(fake.apply(registration(1, { version: 513 })));
       must(fake.apply({ ...note, hasPlugIn: true, minInSyncReplicas: 1 }));
       const { ask } = await openListener(fake);

@@ -198,15 +198,6 @@ describe('groups', () => {
       assert.equal(node.submitted.length, 0);
     });
 
-    it('refuses a busy timeout until the upgrade is finished', async () => {
-      const { refusal, node } = await openListener(fakeNode(0));
-      const error = await refusal('upgradeUnfinished', '/v1/groups', {
-        body: { ...declared, patienceMs: 9_000 },
-      });
-      assert.equal(error.field, 'patienceMs');
-      assert.equal(node.submitted.length, 0);
-    });
-
     it('passes on what preflight refused', async () => {
       const { refusal, node } = await openListener();
       node.answer = () => refused('preflightFailed', 'No.', { field: 'replicas.1' });

@@ -68,11 +68,9 @@ describe('POST /v1/brokers/heartbeat', () => {
     assert.equal(node.submitted.length, 0);
   });
 
-  it('refuses `kept` without protocol 2, and protocol 2 while an older node could lead', async () => {
-    const { refusal, node } = await openListener();
-    node.store.featureLevel = 1;
+  it('refuses `kept` without protocol 2', async () => {
+    const { refusal } = await openListener();
     await refusal('invalidRequest', path, { body: { ...body, kept: null } });
-    await refusal('upgradeUnfinished', path, { body: { ...body, protocol: 2 } });
   });
 
   it('passes the refusal of an unknown replica on', async () => {

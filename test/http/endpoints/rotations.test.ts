@@ -3,7 +3,6 @@ import { afterEach, describe, it } from 'node:test';
 import { ENDPOINTS } from '../../../src/contract/endpoints.ts';
 import { siteName } from '../../../src/core/primitives/identifiers.ts';
 import { accepted } from '../../../src/core/primitives/refusal.ts';
-import { TOPICS_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { fakeNode, keyOf, must } from '../fake-node.ts';
 import { closeListeners, openListener } from '../listener-fixture.ts';
 
@@ -13,27 +12,17 @@ const post = (body: unknown = {}) => ({ method: 'POST', body }) as const;
 const SCHEDULES = '/v1/rotation-schedules';
 const nightly = { name: 'nightly', timeZone: 'Asia/Shanghai', window: { from: '02:00', until: '04:00' } };
 
-function currentNode(featureLevel?: number) {
-  const node = fakeNode(featureLevel);
+async function open() {
+  const node = fakeNode();
   const { answer } = node;
   node.answer = (request) =>
     request.type === 'readBarrier' ? accepted({ kind: 'current', index: 1 }) : answer(request);
-  return node;
-}
-
-async function upgraded() {
-  const node = currentNode();
   return openListener(node);
 }
 
 describe('/v1/rotations', () => {
-  it('is refused before the upgrade is finished, and the leader is not asked', async () => {
-    const { refusal } = await openListener(currentNode(0));
-    await refusal('upgradeUnfinished', '/v1/rotation-plans', { ...post(), token: false });
-  });
-
   it('plans without a token, and warns of what a guard sees', async () => {
-    const { node, ask } = await upgraded();
+    const { node, ask } = await open();
     const { answer } = node;
     const plan = { kind: 'rotationPlan', rows: [], leftOff: 0, findings: ['a slave is dead'] } as const;
     node.answer = (request) => (request.type === 'rotationPlan' ? accepted(plan) : answer(request));
@@ -52,8 +41,7 @@ describe('/v1/rotations', () => {
   });
 
   it('begins, pauses and aborts, and says at each moment how it goes on', async () => {
-    const { node, ask, refusal } = await upgraded();
-    must(node.apply({ type: 'tier.raiseLevel', level: TOPICS_LEVEL }));
+    const { node, ask, refusal } = await open();
     await refusal('unauthorized', '/v1/rotations', { ...post(), token: false });
     const { rotationId } = await ask(ENDPOINTS.rotationBegin, '/v1/rotations', post(), 202);
     const path = `/v1/rotations/${rotationId}`;
@@ -84,7 +72,7 @@ describe('/v1/rotations', () => {
 
 describe(SCHEDULES, () => {
   it('shows a schedule as it was said, with its next windows', async () => {
-    const { ask, refusal } = await upgraded();
+    const { ask, refusal } = await open();
     const quietDates = ['2027-12-24..2028-01-02', '2028-02-29'];
     const set = await ask(
       ENDPOINTS.scheduleSet,
@@ -100,7 +88,7 @@ describe(SCHEDULES, () => {
   });
 
   it('refuses what could never run', async () => {
-    const { refusal } = await upgraded();
+    const { refusal } = await open();
     for (const change of [
       { timeZone: 'BST' },
       { quietDates: ['2027-02-29'] },

@@ -15,8 +15,8 @@ const LANES = {
   standalone: { 'idc-a': ['10.1.0.2:80'] },
 };
 
-async function open(isServiceAddress = (address: string) => address.startsWith('127.'), level?: number) {
-  const node = fakeNode(level);
+async function open(isServiceAddress = (address: string) => address.startsWith('127.')) {
+  const node = fakeNode();
   node.answer = () => accepted({ kind: 'current', index: node.store.appliedIndex });
   const listener = await openListener(node, undefined, undefined, undefined, { isServiceAddress });
   const apply = (...of: Parameters<typeof bodyOf>) =>
@@ -94,9 +94,8 @@ describe('a service', () => {
     assert.equal(node.store.serviceHosts.size, 0);
   });
 
-  it('has bounds only once every node can read them', async () => {
+  it('stores its bounds', async () => {
     const body = bodyOf('pay', 'S4', { service: { bounds: { breakerOpenMs: null } } });
-    await (await open(undefined, 9)).refusal('upgradeUnfinished', '/v1/applications', body);
     const { node, ask } = await open();
     await ask(ENDPOINTS.applicationApply, '/v1/applications', body);
     assert.deepEqual(node.store.applications.get('default/pay')?.service, {

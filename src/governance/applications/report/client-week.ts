@@ -52,7 +52,10 @@ function compareVersions(one: string, other: string): number {
   return [0, 1, 2].map((at) => (left[at] ?? 0) - (right[at] ?? 0)).find((gap) => gap !== 0) ?? 0;
 }
 
-/** Older clients send no count of slow calls. For them it is the calls in histogram buckets wholly above the bound. */
+/**
+ * A client counts its slow calls only after a node has asked for that. Until then, the calls in histogram buckets wholly
+ * above the bound count as slow.
+ */
 function countsOf({ slow, durationMs }: Measures): Counts {
   const firstSlowBucket = BUCKETS.durationMs.findIndex((bound) => bound >= SLOW_MS) + 1;
   return { slow: slow ?? sum(durationMs.slice(firstSlowBucket)), all: sum(durationMs) };

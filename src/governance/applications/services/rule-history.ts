@@ -4,7 +4,9 @@
  * Only a heartbeat names the service. Between heartbeats, the rules that the tier has sent show that the process is
  * still the same.
  */
+
 import { APPLICATION_LIMITS } from '../../../core/primitives/applications.ts';
+import { BoundedMap } from '../../../core/primitives/bounded-map.ts';
 import { nameHash } from '../../../core/primitives/name-hash.ts';
 import { type Application, applicationKey } from '../../../core/state/applications/application.ts';
 import { type ServiceHost, serviceHostKey } from '../../../core/state/applications/service.ts';
@@ -83,8 +85,7 @@ export class RuleHistory {
   readonly #applications: () => readonly Application[];
   #known: readonly Application[] = [];
   #declared: ReadonlyMap<string, SentinelRules> = new Map();
-  /** The host that was confirmed longest ago comes first. */
-  readonly #confirmed = new Map<string, SentinelRules>();
+  readonly #confirmed = new BoundedMap<string, SentinelRules>(APPLICATION_LIMITS.serviceHosts);
 
   constructor(applications: () => readonly Application[]) {
     this.#applications = applications;
@@ -103,11 +104,7 @@ export class RuleHistory {
 
   /** Records that the host holds these rules of its service, and no earlier ones. */
   confirm(host: ServiceHost, rules: SentinelRules): void {
-    const key = serviceHostKey(host);
-    this.#confirmed.delete(key);
-    this.#confirmed.set(key, rules);
-    const [oldest = key] = this.#confirmed.keys();
-    if (this.#confirmed.size > APPLICATION_LIMITS.serviceHosts) this.#confirmed.delete(oldest);
+    this.#confirmed.set(serviceHostKey(host), rules);
   }
 
   #declaredRules(): ReadonlyMap<string, SentinelRules> {

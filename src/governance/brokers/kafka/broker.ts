@@ -60,7 +60,7 @@ async function sample(
   const provisioned = new Set<string>(
     topics.flatMap(({ name, readers }) => (readers === undefined ? [] : name)),
   );
-  const head = { kind: 'queues', external: 'kafka', master: external.key, idc: null } as const;
+  const head = { kind: 'queues', master: external.key, idc: null } as const;
   return {
     finding: accepted({
       ...head,

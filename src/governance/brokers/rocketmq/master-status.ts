@@ -14,7 +14,7 @@ import { topicsWithTimers } from './traffic.ts';
 
 const { masterStatus: STATUS, overdue: OVERDUE } = GOVERNANCE_LIMITS;
 
-type Runtime = NonNullable<SetSample['runtime']>;
+type Runtime = SetSample['runtime'];
 type MasterStatus = MasterSettings & { readonly runtime: Runtime };
 
 /**
@@ -90,7 +90,7 @@ export async function masterStatusOf(
   topics: Pick<ReadonlySet<string>, 'has'>,
   wallMs: number,
 ): Promise<MasterStatus> {
-  if (before?.value.runtime === undefined) return readStatus(master);
+  if (before === null) return readStatus(master);
   const { createsTopics, acknowledgesEarly, inSyncReplicas, runtime } = before.value;
   const ageMs = before.ageMs + runtime.ageMs;
   if (ageMs >= STATUS.periodMs) return readStatus(master);

@@ -18,8 +18,8 @@ type Inputs = {
 };
 
 type ReadBack = {
-  readonly closedTopics: NonNullable<Reconciled['closedTopics']>;
-  readonly refusals: NonNullable<Reconciled['refusals']>;
+  readonly closedTopics: Reconciled['closedTopics'];
+  readonly refusals: Reconciled['refusals'];
 };
 
 export const isOpen = ({ perm }: ListedTopicConfig): boolean => (perm & PERMISSION_BITS.write) !== 0;
@@ -53,7 +53,7 @@ export async function readPermissionsBack(
   const after = changed.size === 0 ? accepted(held) : await readTopics(master);
   if (!after.ok) return after;
   const notKept = differingIn(after.value);
-  const earlier = new Map(before?.closedTopics?.map((one) => [one.topic, one]));
+  const earlier = new Map(before?.closedTopics.map((one) => [one.topic, one]));
   const closedTopics = wishes.flatMap(([topic, shouldBeOpen]) => {
     if (shouldBeOpen || notKept.has(topic)) return [];
     const known = earlier.get(topic);

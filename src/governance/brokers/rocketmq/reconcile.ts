@@ -112,7 +112,7 @@ class Reconciler {
       if (change !== null) await this.#change('Topic', declared.name, updateTopic(declared.name, change));
     }
     await this.#remove(removedTopics.slice(0, LIMITS.topicsPerNote));
-    const adoptedGroups = this.#ports.before?.sdk?.adoptedGroups ?? [];
+    const adoptedGroups = this.#ports.before?.sdk.adoptedGroups ?? [];
     const sdk = await reconcileSdkTopics(this.#master, this.#task, this.#ports.sdk, adoptedGroups);
     const closedTopics = await this.#readBack(held.value, sdk);
     if (!closedTopics.ok) return closedTopics;

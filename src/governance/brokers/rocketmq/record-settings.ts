@@ -37,7 +37,6 @@ async function recordForSet({ set: name, election }: SetTask, config: string, po
   const { minInSyncReplicas, settings } = read;
   if (minInSyncReplicas !== election.minInSyncReplicas)
     await ports.propose({ type: 'brokerSet.noteWrites', name, minInSyncReplicas });
-  // This is a command of its own, because a tier below feature level 9 refuses it.
   const fixedCopies = (settings.fixedCopies ?? 1) > 1 ? settings.fixedCopies : null;
   if (fixedCopies !== election.fixedCopies)
     await ports.propose({ type: 'brokerSet.noteWrites', name, fixedCopies });

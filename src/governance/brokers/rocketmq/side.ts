@@ -138,7 +138,7 @@ function outcomeOf(
   done: Result<Reconciled>,
 ): Result<null> {
   if (!done.ok) return done;
-  const kept = done.value.sdk?.topics.filter((one) => one.cluster === cluster && one.topic === topic) ?? [];
+  const kept = done.value.sdk.topics.filter((one) => one.cluster === cluster && one.topic === topic);
   for (const { problem } of kept) if (problem !== null) return refused('brokerRefused', problem);
   return kept.some((one) => readers.every((name) => one.readers.includes(name)))
     ? accepted(null)
@@ -220,7 +220,7 @@ export async function keepClosed(
       : wereOpen;
   const times = places.flatMap(({ group }) => {
     const last = keeper.lastResult(groupName(group));
-    return last.ok ? (last.value.closedTopics?.find((one) => one.topic === topic)?.reopenedWallMs ?? []) : [];
+    return last.ok ? (last.value.closedTopics.find((one) => one.topic === topic)?.reopenedWallMs ?? []) : [];
   });
   return accepted({
     found: wereOpen.value.includes(true) ? 'open' : 'closed',

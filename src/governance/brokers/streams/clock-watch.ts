@@ -51,12 +51,8 @@ export class ClockWatch {
     this.#clock = clock;
   }
 
-  /**
-   * Returns the master's corrected time, and records a jump of its clock on the master. Recording a jump moves the
-   * delayed messages to another key, which older releases do not read. So `mayRecord` is false while a node of an
-   * older release could become the leader.
-   */
-  async read(session: MasterSession, mayRecord: boolean): Promise<Result<MasterTime>> {
+  /** Returns the master's corrected time, and records a jump of its clock on the master. */
+  async read(session: MasterSession): Promise<Result<MasterTime>> {
     const askedMs = Math.floor(this.#clock.now().wallMs);
     const read = await readClock(session);
     if (!read.ok) return read;
@@ -64,7 +60,7 @@ export class ClockWatch {
     const answeredMs = Math.max(askedMs, Math.ceil(this.#clock.now().wallMs));
     const next = recordAfter(record, { masterMs, askedMs, answeredMs });
     if (next === record) this.#agreedMs = askedMs;
-    else if (mayRecord) {
+    else {
       const values = jumpValues(record, next, { fromMs: this.#agreedMs, untilMs: answeredMs });
       const command = script(CLOCK_JUMPED_SCRIPT, delayedKeys(session.group.cluster), values);
       const recorded = await session.ask(command, integerReply);

@@ -21,18 +21,17 @@ export async function hasDelayedMessages(session: MasterSession): Promise<Result
 
 /**
  * Moves the due messages, and returns whether the remaining ones are due, still waiting, or none. While nothing is
- * due it only reads. `nodesMs` gives the nodes' time, or null while clock jumps cannot be recorded; the master's
- * clock then decides alone.
+ * due it only reads. `nodesMs` gives the nodes' time.
  */
 export async function moveDueMessages(
   session: MasterSession,
-  nodesMs: () => number | null,
+  nodesMs: () => number,
 ): Promise<Result<'none' | 'waiting' | 'due'>> {
   const exists = await hasDelayedMessages(session);
   if (!exists.ok) return exists;
   if (!exists.value) return accepted('none');
   const run = <Value>(source: string, reply: z.ZodType<Value>): Promise<Result<Value>> =>
-    session.ask(script(source, delayedKeys(session.group.cluster), [String(nodesMs() ?? '')]), reply);
+    session.ask(script(source, delayedKeys(session.group.cluster), [String(nodesMs())]), reply);
   // The scripts are pipelined, because the master may be in the other IDC.
   const runFor = <Value>(messages: number, source: string, reply: z.ZodType<Value>) => {
     const length = Math.min(Math.ceil(messages / DELAYED_LIMITS.messagesPerMove), STREAM_LIMITS.movesAtOnce);

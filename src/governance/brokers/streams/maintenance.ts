@@ -6,7 +6,6 @@
 import type { GroupKey } from '../../../core/primitives/identifiers.ts';
 import { sum } from '../../../core/primitives/lists.ts';
 import { isManagedRedis } from '../../../core/state/queries.ts';
-import { CONSUMERS_LEVEL, GOVERNANCE_LEVEL } from '../../../core/state/state-parts.ts';
 import type { Catalog } from './catalog.ts';
 import { type MaintenanceTiming, STREAM_LIMITS } from './limits.ts';
 import { type MaintenancePorts, MasterMaintenance } from './master-maintenance.ts';
@@ -58,17 +57,13 @@ export function streamMaintenance(
     // and warns for the full time again before it drops unacknowledged messages.
     if (term !== lastTerm) keepOnly([]);
     lastTerm = term;
-    // Nodes of an older release would mistake `pollux-streams` for one of the operator's users.
-    const isInCharge = role === 'leader' && nodeApi.state().featureLevel >= CONSUMERS_LEVEL;
-    const { groups, featureLevel, appliedIndex } = nodeApi.state();
+    const { groups, appliedIndex } = nodeApi.state();
     const now = `${term} ${role} ${appliedIndex}`;
     const { monotonicMs } = ports.clock.now();
     for (const master of masters.values()) master.wake(appliedIndex !== lastIndex, monotonicMs);
     lastIndex = appliedIndex;
     if (now !== settledFor) {
-      const keys = isInCharge
-        ? [...(featureLevel >= GOVERNANCE_LEVEL ? groups : catalog.topicsByGroup()).keys()]
-        : [];
+      const keys = role === 'leader' ? [...groups.keys()] : [];
       settledFor = keepOnly(keys.filter((key) => isManagedRedis(nodeApi.state(), key))) ? now : null;
     }
   };

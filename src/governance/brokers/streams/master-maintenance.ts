@@ -7,7 +7,6 @@ import { accepted, type Refusal, type Result, refused } from '../../../core/prim
 import type { Ownership } from '../../../core/state/applications/ownership.ts';
 import { findTopic } from '../../../core/state/queries.ts';
 import type { BrokerGroup, Topic } from '../../../core/state/state.ts';
-import { GOVERNANCE_LEVEL } from '../../../core/state/state-parts.ts';
 import { delayedKey } from '../../../core/streams/delayed.ts';
 import { deadLettersKey } from '../../../core/streams/keys.ts';
 import type { DriverLogger } from '../../../redis/redis-driver.ts';
@@ -176,10 +175,6 @@ export class MasterMaintenance {
     return this.#shared.clock.now().monotonicMs;
   }
 
-  #areAllNodesUpgraded(): boolean {
-    return this.#shared.nodeApi.state().featureLevel >= GOVERNANCE_LEVEL;
-  }
-
   #topics(): readonly Topic[] {
     return this.#shared.catalog.topicsByGroup().get(this.#key) ?? [];
   }
@@ -249,7 +244,7 @@ export class MasterMaintenance {
     if (memory !== null && this.#memory === null) this.#sweep.beganMs = -Infinity;
     this.#memory = memory;
     this.#isEmpty = !session.hasKeys;
-    if (this.#areAllNodesUpgraded()) await this.#scanFor(session);
+    await this.#scanFor(session);
     if (this.#isEmpty) return accepted(false);
     const hasWork = hasTopics ? accepted(true) : await hasDelayedMessages(session);
     if (!hasWork.ok) return hasWork;
@@ -261,7 +256,7 @@ export class MasterMaintenance {
     // is due.
     for (let at = 0; at === 0 || at < topics.length; at += STREAM_LIMITS.topicsAtOnce) {
       const askedMs = this.#nowMs();
-      const time = await this.#clock.read(session, this.#areAllNodesUpgraded());
+      const time = await this.#clock.read(session);
       if (!time.ok) return time;
       // Refresh the state after reading the master's time. Only messages from before that time are trimmed, so every
       // consumer group that was declared before such a message is now known.
@@ -453,9 +448,7 @@ export class MasterMaintenance {
     const { roundMs, delayedMs } = this.#shared.timing;
     if (session === null || !session.isOpen()) return null;
     if (!session.hasKeys) return roundMs;
-    const moving = moveDueMessages(session, () =>
-      this.#areAllNodesUpgraded() ? this.#shared.clock.now().wallMs : null,
-    );
+    const moving = moveDueMessages(session, () => this.#shared.clock.now().wallMs);
     const moved = await containBug(moving, this.#shared.onBug);
     if (!moved.ok) {
       const text = `Delayed messages are not delivered. ${moved.refusal.message}`;

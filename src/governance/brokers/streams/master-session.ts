@@ -11,7 +11,7 @@ import type { ClockPort } from '../../../core/node/ports.ts';
 import type { GroupKey } from '../../../core/primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
 import { masterOfCurrentEpoch, writeTermsOf } from '../../../core/routing/route.ts';
-import { accountsVersionOf } from '../../../core/state/groups/accounts.ts';
+import { OWN_ACCOUNTS } from '../../../core/state/groups/accounts.ts';
 import type { BrokerGroup, MetadataState, Replica } from '../../../core/state/state.ts';
 import type { TopicState } from '../../../core/state/topic-view.ts';
 import { derivePassword, KEEPER_USER, STREAMS_USER, streamsRules } from '../../../redis/access-rules.ts';
@@ -41,7 +41,7 @@ export type AccessPorts = {
  */
 export type SessionPorts = Omit<AccessPorts, 'nodeApi'> & {
   readonly nodeApi: Pick<NodeApi, 'isCurrent'> & {
-    state(): Pick<MetadataState, 'tierId' | 'featureLevel' | 'groups'>;
+    state(): Pick<MetadataState, 'tierId' | 'groups'>;
     status(): Pick<NodeStatus, 'node'>;
   };
 };
@@ -123,11 +123,10 @@ export class MasterSession {
     ports: SessionPorts,
     key: GroupKey,
   ): Promise<Result<MasterSession>> {
-    const state = ports.nodeApi.state();
-    const group = state.groups.get(key);
+    const group = ports.nodeApi.state().groups.get(key);
     const master = group === undefined ? null : masterOfCurrentEpoch(group);
     if (group === undefined || master === null) return notActive(key);
-    const scope = { group: key, replica: master.id, version: accountsVersionOf(state) };
+    const scope = { group: key, replica: master.id, version: OWN_ACCOUNTS } as const;
     const passwordOf = (user: string): string => derivePassword(settings.steeringSecret, scope, user);
     const opened = await ports.openConnection({
       address: master.endpoints.client,

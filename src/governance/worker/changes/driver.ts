@@ -6,6 +6,7 @@
 import type { TimerPort } from '../../../core/node/ports.ts';
 import { must } from '../../../core/primitives/assert.ts';
 import { messageOf } from '../../../core/primitives/error-message.ts';
+import { pauseMs as backoffMs } from '../../../core/primitives/instant.ts';
 import type { Result } from '../../../core/primitives/refusal.ts';
 import { accepted, refused } from '../../../core/primitives/refusal.ts';
 import type { Command } from '../../../core/state/command.ts';
@@ -30,8 +31,8 @@ type Ports = {
   readonly onBug: (error: unknown) => void;
 };
 
-/** The backoff after a refused command doubles at most this many times. */
-const MOST_DOUBLINGS = 4;
+/** The longest backoff after a refused command, in rounds. */
+const LONGEST_BACKOFF_ROUNDS = 16;
 
 export type WaitingChange = {
   readonly change: QueueChangeView;
@@ -187,7 +188,8 @@ export class QueueChangeDriver implements Feature {
           { event: 'queueChange.delayed', topic: key, failure },
           'a round of a queue change failed and will be retried',
         );
-      const retryMs = timing.roundMs * 2 ** Math.min(run.refusals, MOST_DOUBLINGS);
+      const backoff = { first: timing.roundMs, longest: timing.roundMs * LONGEST_BACKOFF_ROUNDS };
+      const retryMs = backoffMs(backoff, run.refusals + 1);
       run.refusals = next === null || committed.ok ? 0 : run.refusals + 1;
       const { waitsFor, pauseMs } =
         round.ok && failure === null ? round.value : { waitsFor: [failure ?? ''], pauseMs: retryMs };

@@ -89,7 +89,7 @@ export class Inspection implements Feature {
 
   #sampledUsage(group: InspectedGroup): Usage | null {
     const sample = this.#ports.results.lastFinding(sampleJobOf(group));
-    if (sample?.value.kind !== 'rocketmq' || sample.value.runtime === undefined) return null;
+    if (sample?.value.kind !== 'rocketmq') return null;
     const { ageMs, usage } = sample.value.runtime;
     return sample.ageMs + ageMs <= GOVERNANCE_LIMITS.masterStatus.outdatedMs ? usage : null;
   }

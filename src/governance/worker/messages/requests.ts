@@ -10,7 +10,6 @@ import { SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
 import type { Result } from '../../../core/primitives/refusal.ts';
 import { accepted, refused } from '../../../core/primitives/refusal.ts';
 import { pushTo } from '../../../core/routing/allocate.ts';
-import { CONSUMERS_LEVEL } from '../../../core/state/state-parts.ts';
 import type { TopicPlace } from '../../../core/state/topic-view.ts';
 import { settleInTurn } from '../../brokers/dead-letters.ts';
 import type { BrokerOf } from '../../brokers/kinds.ts';
@@ -57,7 +56,7 @@ async function partsOf(
   { cluster, topic, consumerGroup, places: permitted }: PermittedSubscription,
   operation: TopicOperation,
 ): Promise<Result<readonly [Part, ...Part[]]>> {
-  const places = await node.reachablePlaces(topic, permitted, CONSUMERS_LEVEL);
+  const places = await node.reachablePlaces(topic, permitted);
   if (!places.ok) return places;
   const own = places.value.filter((place) => place.cluster === cluster);
   const [first, ...others] = byKind(own, operation).map(([kind, ofKind]) => ({
@@ -189,7 +188,7 @@ async function cancel(
   brokerOf: BrokerOf,
   order: Parameters<MessageViews['messageCancel']>[0],
 ): Promise<Result<Counted>> {
-  const places = await node.reachablePlaces(order.topic, order.places, CONSUMERS_LEVEL);
+  const places = await node.reachablePlaces(order.topic, order.places);
   if (!places.ok) return places;
   const place = places.value.find(({ group }) => group === order.group);
   return place === undefined

@@ -9,7 +9,6 @@ import { sortedBy } from '../../../core/primitives/lists.ts';
 import { SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
 import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
 import { TAG_PROPERTY } from '../../../core/primitives/tags.ts';
-import { GOVERNANCE_LEVEL } from '../../../core/state/state-parts.ts';
 import type { BrokerOf } from '../../brokers/kinds.ts';
 import type { SendOrder, Sent, TailPage, TopicTailQuery } from '../../topics/messages/views.ts';
 import type { FeaturePorts } from '../feature.ts';
@@ -38,7 +37,7 @@ export function senderOf(
 ): (brokerOf: BrokerOf, order: SendOrder) => Promise<Result<Sent>> {
   let turn = 0;
   return async (brokerOf, { topic, places: permitted, bodies, key, tag, by, limitPerSecond }) => {
-    const places = await node.reachablePlaces(topic, permitted, GOVERNANCE_LEVEL);
+    const places = await node.reachablePlaces(topic, permitted);
     if (!places.ok) return places;
     const first = must(places.value[0], 'a named topic has a place');
     const allowed = bodies.slice(0, Math.ceil(limitPerSecond ?? Number.POSITIVE_INFINITY));
@@ -67,7 +66,7 @@ export async function tail(
   brokerOf: BrokerOf,
   { topic, places: permitted, last, after }: TopicTailQuery,
 ): Promise<Result<TailPage>> {
-  const places = await node.reachablePlaces(topic, permitted, GOVERNANCE_LEVEL);
+  const places = await node.reachablePlaces(topic, permitted);
   if (!places.ok) return places;
   const positions = new Map(Object.entries(after ?? {}));
   const { messages, problems }: Omit<TailPage, 'next'> = { messages: [], problems: [] };

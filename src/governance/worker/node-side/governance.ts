@@ -19,7 +19,6 @@ import type { Steps } from '../../../core/primitives/steps.ts';
 import type { Application } from '../../../core/state/applications/application.ts';
 import { isManagedRedis } from '../../../core/state/queries.ts';
 import { setsMeantBy } from '../../../core/state/rocketmq/broker-set-queries.ts';
-import { CONSUMERS_LEVEL, GOVERNANCE_LEVEL } from '../../../core/state/state-parts.ts';
 import type { QueueChangeView } from '../../../core/state/topic-view.ts';
 import { REMINDERS, remindersOf } from '../../applications/reminders.ts';
 import type { StreamsTask } from '../../brokers/host.ts';
@@ -113,7 +112,7 @@ export class Governance implements GovernancePort {
       inSlices,
       catalog: this.#catalog,
       nodesFor: this.#nodesFor,
-      current: (level) => this.#current(level),
+      current: () => this.#current(),
     };
     const mirror = new MirrorSource(nodeApi, clock);
     this.#standby = new StandbySide(side, ports);
@@ -150,7 +149,7 @@ export class Governance implements GovernancePort {
       setAlerts: async (names, alerts, about) =>
         void (await nodeApi.submit({ type: 'sampledAlerts', names, alerts, about })),
       propose: (command) => nodeApi.submit({ type: 'propose', command, untilApplied: true }),
-      send: (to, bytes) => (this.#shares() ? send(to, bytes) : undefined),
+      send,
       log,
     });
     this.#moveProbes = new MoveProbeReporter(side, this.#worker);
@@ -315,7 +314,7 @@ export class Governance implements GovernancePort {
     const { nodeApi, clock, inSlices } = this.#ports;
     return {
       packedSetTask: async (set, mustBeCurrent) => {
-        const current = mustBeCurrent ? await this.#current(GOVERNANCE_LEVEL) : accepted(null);
+        const current = mustBeCurrent ? await this.#current() : accepted(null);
         if (!current.ok) return current;
         const { wallMs } = clock.now();
         return inSlices(setTaskOf(nodeApi.state(), set, wallMs, idcLossesIn(nodeApi.alerts(), wallMs)));
@@ -330,11 +329,11 @@ export class Governance implements GovernancePort {
       },
       isDeclaredOnSets: (topic) => nodeApi.state().declaredTopics.has(topic),
       queueChangeTask: async (topic) => {
-        const current = await this.#current(GOVERNANCE_LEVEL);
+        const current = await this.#current();
         return current.ok ? queueChangeTaskOf(nodeApi.state(), topic) : current;
       },
       streamsTask: async (group, names) => {
-        const current = await this.#current(CONSUMERS_LEVEL);
+        const current = await this.#current();
         if (!current.ok) return current;
         const wanted = names && new Set(names);
         const topics = (this.#catalog.topicsByGroup().get(group) ?? [])
@@ -366,20 +365,10 @@ export class Governance implements GovernancePort {
     return this.#ports.nodeApi.status().role === 'leader';
   }
 
-  /**
-   * Whether workers may send messages to other nodes. A node of an older release would close the peer connection on
-   * receiving one.
-   */
-  #shares(): boolean {
-    return this.#ports.nodeApi.state().featureLevel >= GOVERNANCE_LEVEL;
-  }
-
   readonly #nodesFor: NodesFor = (idc) => {
     const { nodeApi, isConnected } = this.#ports;
     const { node: self } = nodeApi.status();
-    return nodesFor(nodeApi.state(), idc).filter(
-      (node) => node === self || (this.#shares() && isConnected(node)),
-    );
+    return nodesFor(nodeApi.state(), idc).filter((node) => node === self || isConnected(node));
   };
 
   async #forReader<Value>(
@@ -397,16 +386,9 @@ export class Governance implements GovernancePort {
     return answer;
   }
 
-  /**
-   * Passes a Raft read barrier and checks the feature level. The barrier keeps a lagging node from acting on a former
-   * master or on outdated declarations.
-   */
-  async #current(level: number): Promise<Result<unknown>> {
-    const { nodeApi } = this.#ports;
-    const current = await nodeApi.submit({ type: 'readBarrier' });
-    return current.ok && nodeApi.state().featureLevel < level
-      ? refused('upgradeUnfinished', 'This is available only after `pollux tier upgrade finish`.')
-      : current;
+  /** Passes a Raft read barrier, which keeps a lagging node from acting on a former master or on outdated declarations. */
+  #current(): Promise<Result<unknown>> {
+    return this.#ports.nodeApi.submit({ type: 'readBarrier' });
   }
 
   #watchedSets(): WatchedSet[] {
@@ -431,11 +413,10 @@ export class Governance implements GovernancePort {
    * its servers.
    */
   #groupState(key: GroupKey): StreamsTask['state'] {
-    const { tierId, featureLevel, groups } = this.#ports.nodeApi.state();
+    const { tierId, groups } = this.#ports.nodeApi.state();
     const group = groups.get(key);
     return {
       tierId,
-      featureLevel,
       groups: new Map(group && isManagedRedis({ groups }, key) ? [[key, group]] : []),
     };
   }

@@ -8,7 +8,6 @@ import { type Steps, VALUE_WORK_BYTES } from '../../../core/primitives/steps.ts'
 import { masterOfCurrentEpoch, standsIn } from '../../../core/routing/route.ts';
 import { idcOfSet } from '../../../core/state/rocketmq/broker-set-queries.ts';
 import type { BrokerGroup, ExternalCluster } from '../../../core/state/state.ts';
-import { GOVERNANCE_LEVEL } from '../../../core/state/state-parts.ts';
 import type { Holder } from '../../../core/state/topic-view.ts';
 import type { InspectedGroup } from '../../topics/inspection/probes.ts';
 import type { NodeSide } from './ports.ts';
@@ -79,7 +78,7 @@ function presenceOf(servers: readonly ServerFigures[]) {
 }
 
 function idcsOf({ nodeApi, nodesFor }: NodeSide): InspectionPlan['idcs'] {
-  const { sites, members, idcStates, featureLevel } = nodeApi.state();
+  const { sites, members, idcStates } = nodeApi.state();
   const troubled = nodeApi
     .alerts()
     .flatMap((alert) =>
@@ -91,7 +90,7 @@ function idcsOf({ nodeApi, nodesFor }: NodeSide): InspectionPlan['idcs'] {
       const isThere = (node: NodeName): boolean => members.get(node)?.site === idc;
       return {
         idc,
-        nodes: featureLevel < GOVERNANCE_LEVEL ? [] : nodesFor(idc).filter(isThere),
+        nodes: nodesFor(idc).filter(isThere),
         isExcused: idcStates.has(idc) || troubled.some(isThere),
       };
     });
@@ -141,7 +140,7 @@ export const inspectionCalls = (side: NodeSide): InspectionCalls => ({
   inspectionPlan: (probesAllSets) => side.inSlices(planOf(side, probesAllSets)),
   async probeTargets(probesAllSets) {
     const probed = await side.inSlices(probedSets(side, probesAllSets));
-    const current = await side.current(GOVERNANCE_LEVEL);
+    const current = await side.current();
     if (!current.ok) return current;
     const sets = [...side.nodeApi.state().namedSets.values()].filter(({ name }) => probed.has(name));
     return accepted([

@@ -15,7 +15,6 @@ import { findTopic, isManagedRedis } from '../../../core/state/queries.ts';
 import { placeOf } from '../../../core/state/rocketmq/topic-places.ts';
 import { isSystemTopic, TRACE_TOPIC } from '../../../core/state/rocketmq/topic-queries.ts';
 import type { MetadataState } from '../../../core/state/state.ts';
-import { GOVERNANCE_LEVEL } from '../../../core/state/state-parts.ts';
 import type { TopicPlace, TopicView } from '../../../core/state/topic-view.ts';
 import { findTopicView, viewOfRocketmqTopic, viewOfTopic } from '../../../core/state/topic-view.ts';
 import type { HostCalls, PlaceFacts, SetFacts } from '../../brokers/host.ts';
@@ -37,15 +36,8 @@ export type MessageCalls = Pick<
   | 'tailFile'
   | 'setOfBroker'
 > & {
-  /**
-   * Returns those places of a topic at which the nodes can log in. Refuses if the tier's feature level is below
-   * `level`.
-   */
-  reachablePlaces(
-    topic: string,
-    places: readonly PermittedPlace[],
-    level: number,
-  ): Promise<Result<readonly TopicPlace[]>>;
+  /** Returns those places of a topic at which the nodes can log in, after a Raft read barrier. */
+  reachablePlaces(topic: string, places: readonly PermittedPlace[]): Promise<Result<readonly TopicPlace[]>>;
   /**
    * Returns the places that a search covers, after a Raft read barrier. They are sorted, so that a cursor can say at
    * which one to continue.
@@ -131,8 +123,6 @@ function factsOf({ history, changes }: MetadataState, { cluster, group }: TopicP
 function setFactsOf(state: MetadataState, place: TopicPlace): Result<SetFacts> {
   const brokers = brokersOf(state, groupName(place.group));
   if (!brokers.ok) return brokers;
-  if (state.featureLevel < GOVERNANCE_LEVEL)
-    return refused('upgradeUnfinished', 'This is available only after `pollux tier upgrade finish`.');
   const { cluster, set } = brokers.value;
   const groups = [...state.consumerGroups.values()].filter(
     (one) => one.cluster === place.cluster && one.topics?.some((topic) => topic === place.topic),
@@ -152,7 +142,6 @@ function setFactsOf(state: MetadataState, place: TopicPlace): Result<SetFacts> {
     declaredGroups: groups.map(({ name }) => name),
     traceMasters: traceSets.flatMap((one) => (one.cluster === cluster && one.addresses.get(0)) || []),
     settled: [...state.settledLetters.values()].filter((letters) => letters.set === set),
-    featureLevel: state.featureLevel,
   });
 }
 
@@ -161,7 +150,7 @@ function streamsStateOf(
   places: readonly TopicPlace[],
   consumerGroup: string | null,
 ): ReturnType<HostCalls['streamsState']> {
-  const { tierId, featureLevel, sites, members } = state;
+  const { tierId, sites, members } = state;
   const topics = [
     ...new Set(
       places.flatMap(({ cluster, topic }) => findTopic(state, clusterName(cluster), topicName(topic)) ?? []),
@@ -178,7 +167,7 @@ function streamsStateOf(
     groups: new Map(groups.map((group) => [group.key, group])),
     consumerGroups: new Map(readers),
   };
-  return { state: { tierId, featureLevel, sites, members, ...slice }, topics };
+  return { state: { tierId, sites, members, ...slice }, topics };
 }
 
 export const messageCalls = ({ nodeApi, catalog, current }: NodeSide): MessageCalls => ({
@@ -189,14 +178,14 @@ export const messageCalls = ({ nodeApi, catalog, current }: NodeSide): MessageCa
     );
     return (registrations.get(address) ?? controlled)?.name ?? null;
   },
-  async reachablePlaces(topic, places, level) {
-    const passed = await current(level);
+  async reachablePlaces(topic, places) {
+    const passed = await current();
     if (!passed.ok) return passed;
     const reachable = places.filter((place) => isReachable(nodeApi.state(), place));
     return reachable.length === 0 ? refuseUnreachable(topic) : accepted(reachable.sort(byText(placeKey)));
   },
   async searchedPlaces(where) {
-    const passed = await current(GOVERNANCE_LEVEL);
+    const passed = await current();
     return passed.ok ? listPlaces(nodeApi.state(), where) : passed;
   },
   streamsState: (places, consumerGroup) => streamsStateOf(nodeApi.state(), places, consumerGroup),
@@ -232,7 +221,6 @@ export const messageCalls = ({ nodeApi, catalog, current }: NodeSide): MessageCa
             topic.change !== undefined &&
             topic.change.phase !== 'preparing' &&
             !topic.change.to.some(({ group }) => group === external.key),
-          featureLevel: state.featureLevel,
         });
   },
   tailFile: (recordId) => nodeApi.state().history.find(({ id }) => id === recordId)?.tail?.file ?? null,

@@ -18,7 +18,7 @@ export type MirroredField = (typeof MIRRORED_FIELDS)[number];
 /** Copying values to the worker blocks the consensus thread, so a large state is sent in several updates. */
 const VALUES_PER_UPDATE = 500;
 
-export type MirrorHead = Pick<TopicState, 'tierId' | 'featureLevel' | 'appliedIndex'> &
+export type MirrorHead = Pick<TopicState, 'tierId' | 'appliedIndex'> &
   Pick<NodeStatus, 'node' | 'role' | 'term'> & { readonly isCurrent: boolean; readonly wallMs: number };
 
 export type MirrorUpdate = {
@@ -54,7 +54,7 @@ export class MirrorSource {
     }
     this.#serial += 1;
     const state = this.#nodeApi.state();
-    const { tierId, featureLevel, appliedIndex } = state;
+    const { tierId, appliedIndex } = state;
     const changes = appliedIndex === this.#completeAtIndex ? [] : this.#changes(state);
     if (changes.length === VALUES_PER_UPDATE) return { serial: this.#serial, changes, head: null };
     this.#completeAtIndex = appliedIndex;
@@ -66,7 +66,7 @@ export class MirrorSource {
       isCurrent: this.#nodeApi.isCurrent(),
       wallMs: this.#clock.now().wallMs,
     };
-    return { serial: this.#serial, changes, head: { tierId, featureLevel, appliedIndex, ...standing } };
+    return { serial: this.#serial, changes, head: { tierId, appliedIndex, ...standing } };
   }
 
   /** The state replaces a value when it changes, so a comparison of references is enough. */

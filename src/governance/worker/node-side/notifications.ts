@@ -2,7 +2,6 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Alert } from '../../../core/alerts/board.ts';
-import { GOVERNANCE_LEVEL } from '../../../core/state/state-parts.ts';
 import { NoticeWatch, nextCalls, OPERATORS, type WebhookCall } from '../../paging/notices.ts';
 import type { PageRecord } from '../../paging/own-pages.ts';
 import { StandbyPager, type StandbyView } from '../../paging/standby-pager.ts';
@@ -154,7 +153,7 @@ export function notificationCalls(
     async waitingCalls() {
       if (!hasWebhooks()) return { tierId: null, calls: new Map(), crowded: new Set() };
       // After the barrier, the state has every delivery that the previous leader recorded.
-      if (!(await current(GOVERNANCE_LEVEL)).ok || !leads()) return null;
+      if (!(await current()).ok || !leads()) return null;
       const { term } = nodeApi.status();
       const now = clock.now();
       if (watched?.term !== term) watched = { term, watch: new NoticeWatch(now, tellsOperators) };

@@ -5,11 +5,9 @@ import type { GroupKey } from '../../../core/primitives/identifiers.ts';
 import { keyParts } from '../../../core/primitives/identifiers.ts';
 import { compareText, sum } from '../../../core/primitives/lists.ts';
 import { idcOfSet } from '../../../core/state/rocketmq/broker-set-queries.ts';
-import { type NamedSet, READINESS_LEVEL } from '../../../core/state/rocketmq/broker-set-state.ts';
+import type { NamedSet } from '../../../core/state/rocketmq/broker-set-state.ts';
 import { setsToSample } from '../../../core/state/rocketmq/kind-queries.ts';
-import { suspendsTransactionChecks } from '../../../core/state/rocketmq/open-transactions.ts';
 import type { MetadataState, Topic } from '../../../core/state/state.ts';
-import { TOPICS_LEVEL } from '../../../core/state/state-parts.ts';
 import { type Catalog, managedGroupsOf, queueCountOn } from '../../brokers/streams/catalog.ts';
 import type { SetToCompare } from '../../readiness/compare-brokers.ts';
 import type { BacklogQuery } from '../../topics/backlogs.ts';
@@ -93,7 +91,7 @@ export function backlogOrderOf(
   // A query about one topic gets a sample of its own, because the shared sample of all topics may predate the topic's
   // declaration.
   const narrowed = (holder: SampledHolder): SampledHolder =>
-    holder.job.kind === 'queues' && query.topic !== undefined && state.featureLevel >= TOPICS_LEVEL
+    holder.job.kind === 'queues' && query.topic !== undefined
       ? { ...holder, job: { kind: 'topics', group: holder.job.group, topics: [query.topic] } }
       : holder;
   const sets = setsToSample(state, query.cluster, query.topic);
@@ -115,14 +113,12 @@ export function backlogOrderOf(
 }
 
 export function controlledBrokersOf(state: MetadataState): ControlledBroker[] {
-  if (!suspendsTransactionChecks(state)) return [];
   return [...state.brokerSets.values()].flatMap(({ cluster, brokers }) =>
     [...brokers.values()].flatMap(({ address }) => (address === '' ? [] : { cluster, address })),
   );
 }
 
-export function setsToCompareOf({ featureLevel, brokerSets, registrations }: MetadataState): SetToCompare[] {
-  if (featureLevel < READINESS_LEVEL) return [];
+export function setsToCompareOf({ brokerSets, registrations }: MetadataState): SetToCompare[] {
   return [...brokerSets.values()].flatMap((set) => {
     const brokers = [...set.brokers.values()].map(({ id, address, gaps }) => ({
       id,

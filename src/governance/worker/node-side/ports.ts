@@ -25,8 +25,8 @@ export type NodeSide = {
   readonly catalog: Catalog;
   /** The connected nodes, in the order in which they are asked to run a job for this IDC. */
   readonly nodesFor: (idc: SiteName | null) => readonly NodeName[];
-  /** Passes a Raft read barrier, and checks the tier's feature level. */
-  readonly current: (level: number) => Promise<Result<unknown>>;
+  /** Passes a Raft read barrier. */
+  readonly current: () => Promise<Result<unknown>>;
   /** Runs a long scan of the state with pauses for the node's loop. */
   readonly inSlices: <Value>(steps: Steps<Value>) => Promise<Value>;
 };

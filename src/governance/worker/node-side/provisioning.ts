@@ -14,7 +14,6 @@ import {
   requireProxiedTopic,
 } from '../../../core/state/rocketmq/proxies.ts';
 import type { MetadataState, Topic } from '../../../core/state/state.ts';
-import { GOVERNANCE_LEVEL, TOPICS_LEVEL } from '../../../core/state/state-parts.ts';
 import type { TopicPlace } from '../../../core/state/topic-view.ts';
 import { changeOfTopic, placeOn, refuseUnknownTopic } from '../../../core/state/topic-view.ts';
 import { collisionAlerts } from '../../topics/collision-alerts.ts';
@@ -82,7 +81,7 @@ function plannedOnSets(
 ): ProvisionedTopic[] {
   const topic = state.topics.has(`${cluster}/${name}`) ? null : requireProxiedTopic(state, cluster, name);
   const [proxies] = proxiesOf(state, cluster);
-  if (!topic?.ok || proxies === undefined || state.featureLevel < TOPICS_LEVEL) return [];
+  if (!topic?.ok || proxies === undefined) return [];
   const declared = wanted
     .flatMap((group) => state.consumerGroups.get(`${cluster}/${group}`) ?? [])
     .filter(({ topics }) => topics?.includes(topicName(name)));
@@ -187,7 +186,7 @@ export const provisioningCalls = ({ nodeApi, catalog, current, inSlices }: NodeS
     return [...named, ...onSets];
   },
   async provisionTask(key, joining) {
-    const passed = await current(GOVERNANCE_LEVEL);
+    const passed = await current();
     if (!passed.ok) return passed;
     const state = nodeApi.state();
     const topic = state.topics.get(key);

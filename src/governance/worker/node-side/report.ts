@@ -1,7 +1,6 @@
 /** What clients and the brokers' hooks have told the leader, for the weekly report and the alerts about refused sends. */
 import type { ClientRow, HeardCaller } from '../../../core/leader/session-requests.ts';
 import type { GroupName } from '../../../core/primitives/identifiers.ts';
-import { CONSUMERS_LEVEL, TOPICS_LEVEL } from '../../../core/state/state-parts.ts';
 import type { NodeSide } from './ports.ts';
 
 export type ReportCalls = {
@@ -27,22 +26,20 @@ export type ReportCalls = {
 
 export const reportCalls = ({ nodeApi }: NodeSide): ReportCalls => ({
   async javaClients() {
-    const { namedSets, featureLevel } = nodeApi.state();
-    if (namedSets.size === 0 || featureLevel < TOPICS_LEVEL) return [];
+    if (nodeApi.state().namedSets.size === 0) return [];
     const answer = await nodeApi.submit({ type: 'javaCallers', of: 'clients' });
     return answer.ok && answer.value.kind === 'javaCallers' ? answer.value.callers : [];
   },
   async hookedBrokers() {
-    const { namedSets, featureLevel } = nodeApi.state();
-    if (namedSets.size === 0 || featureLevel < TOPICS_LEVEL) return [];
+    if (nodeApi.state().namedSets.size === 0) return [];
     const answer = await nodeApi.submit({ type: 'javaCallers', of: 'brokers' });
     if (!answer.ok || answer.value.kind !== 'javaCallers') return null;
     return answer.value.isComplete ? answer.value.callers : null;
   },
   async reportSources() {
-    const { namedSets, topics, featureLevel } = nodeApi.state();
+    const { namedSets, topics } = nodeApi.state();
     const sets = [...namedSets.keys()];
-    if (topics.size === 0 || featureLevel < CONSUMERS_LEVEL) return { sessions: [], sets };
+    if (topics.size === 0) return { sessions: [], sets };
     const answer = await nodeApi.submit({ type: 'clientList', cluster: null, consumerGroup: null });
     return {
       sessions: answer.ok && answer.value.kind === 'clientList' ? answer.value.list.clients : null,

@@ -19,7 +19,6 @@ import { idcOfSet } from '../../../core/state/rocketmq/broker-set-queries.ts';
 import type { NamedSet } from '../../../core/state/rocketmq/broker-set-state.ts';
 import { proxiesOf } from '../../../core/state/rocketmq/proxies.ts';
 import type { MetadataState, Topic } from '../../../core/state/state.ts';
-import { GOVERNANCE_LEVEL } from '../../../core/state/state-parts.ts';
 import type { Holder } from '../../../core/state/topic-view.ts';
 import { kindOfGroup, placeOn } from '../../../core/state/topic-view.ts';
 import type { HostCalls } from '../../brokers/host.ts';
@@ -134,9 +133,6 @@ export function holderOfExternal(
 
 function* samplingPlan({ nodeApi, catalog, nodesFor }: NodeSide): Steps<SamplingPlan> {
   const state = nodeApi.state();
-  // Below this feature level, workers cannot share their results.
-  if (state.featureLevel < GOVERNANCE_LEVEL)
-    return { holders: [], sdkClusters: [], proxyClusters: [], queues: 0, paused: [], skips: [] };
   const holders: PlannedHolder[] = [];
   let queues = 0;
   const nodes = new Map([null, ...state.sites.keys()].map((idc) => [idc, nodesFor(idc)]));

@@ -1,7 +1,6 @@
 /** Answers the worker's questions about topics that are closed to writes. It runs on the node's thread. */
 
 import { accepted } from '../../../core/primitives/refusal.ts';
-import { GOVERNANCE_LEVEL } from '../../../core/state/state-parts.ts';
 import { findTopicView } from '../../../core/state/topic-view.ts';
 import { allClosings, closingsOf, isDeclaredAgain } from '../../topics/closings.ts';
 import type { SetPlace, WriteStop, WriteStopCalls } from '../ports.ts';
@@ -17,7 +16,7 @@ export function writeStopCalls({ nodeApi, nodesFor, current, inSlices }: NodeSid
   return {
     closings: () => inSlices(allClosings(nodeApi.state())),
     async currentClosings(cluster, topic) {
-      const passed = await current(GOVERNANCE_LEVEL);
+      const passed = await current();
       return passed.ok ? accepted(closingsOf(nodeApi.state(), cluster, topic)) : passed;
     },
     isDeclaredAgain: (external, topic) => isDeclaredAgain(nodeApi.state(), external, topic),

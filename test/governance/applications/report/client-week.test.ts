@@ -82,6 +82,7 @@ describe("the clients' week", () => {
     const sample: unknown = {
       cluster: 'default',
       producers,
+      traffic: [],
       groups: [{ name: 'counting', members, subscribed: [] }],
     };
     week.noteSample(sample as SetSample, 0);
@@ -95,7 +96,7 @@ describe("the clients' week", () => {
   it('names an old consumer to its own owner and to the owner of the topic that it reads', () => {
     const groups = [{ name: 'counting', members: [{ version: 'Java 4.8.0' }], subscribed: ['orders'] }];
     const week = new ClientWeek(RULES);
-    const sample: unknown = { cluster: 'default', producers: [], groups };
+    const sample: unknown = { cluster: 'default', producers: [], traffic: [], groups };
     week.noteSample(sample as SetSample, 0);
     const finding = 'consumer group counting: It runs Java 4.8.0; the oldest accepted version is 4.9.0.';
     assert.deepEqual(linesOf(week), [

@@ -144,12 +144,10 @@ describe('closing a topic on Kafka without an ACL', { concurrency: true }, () =>
     assert.deepEqual(cluster.settings, { 'compression.type': 'gzip' });
   });
 
-  it('closes as 0.3.0 did until the upgrade is finished, and reopens that afterwards', async () => {
-    const cluster = clusterWith({ facts: { featureLevel: 8 }, settings: { 'max.message.bytes': '5000000' } });
+  it('recognises a topic that 0.3.0 has closed, and reopens it', async () => {
+    const cluster = clusterWith({ facts: { batchBytes: 5_000_000 }, settings: { 'max.message.bytes': '0' } });
     await close(cluster);
-    assert.deepEqual([cluster.settings, cluster.denied], [{ 'max.message.bytes': '0' }, []]);
-    assert.deepEqual(cluster.facts, { featureLevel: 8, batchBytes: 5_000_000 });
-    cluster.facts.featureLevel = 9;
+    assert.deepEqual(cluster.settings, { 'max.message.bytes': '0' });
     await reopen(cluster);
     assert.deepEqual(cluster.settings, { 'max.message.bytes': '5000000' });
   });

@@ -3,7 +3,6 @@
  * reopen a topic.
  */
 
-import { FEATURE_LEVEL } from '../../../../src/core/state/state-parts.ts';
 import type { KafkaNote } from '../../../../src/core/state/tier/kafka-notes.ts';
 import type { AtPlace } from '../../../../src/governance/brokers/kafka/access.ts';
 import { KafkaClient } from '../../../../src/governance/brokers/kafka/client/kafka-client.ts';
@@ -33,15 +32,10 @@ export class FakeCluster {
   topicId = TOPIC_ID;
   probes = 0;
   /** What the tier has stored about the topic in its replicated state. */
-  facts: { featureLevel: number; batchBytes?: number; kafkaNote?: Partial<KafkaNote> } = {
-    featureLevel: FEATURE_LEVEL,
-  };
+  facts: { batchBytes?: number; kafkaNote?: Partial<KafkaNote> } = {};
   readonly notes: Notes = {
     write: async (fields) => {
       this.facts = { ...this.facts, kafkaNote: { ...this.facts.kafkaNote, ...fields } };
-    },
-    writeBatchBytes: async (batchBytes) => {
-      this.facts = { ...this.facts, batchBytes };
     },
   };
 

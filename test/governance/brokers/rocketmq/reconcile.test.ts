@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { consumerGroupName } from '../../../../src/core/primitives/identifiers.ts';
 import { accepted } from '../../../../src/core/primitives/refusal.ts';
-import { PLUG_IN_LEVEL } from '../../../../src/core/state/rocketmq/broker-set-state.ts';
 import { ADMIN_REQUEST } from '../../../../src/rocketmq/wire/codes.ts';
 import { AUTHOR, BROKER_A, CLUSTER, declaredTopic, elect } from '../../../core/state/broker-set-fixture.ts';
 import { eventually } from '../../../support/eventually.ts';
@@ -129,8 +128,7 @@ test('the tier learns which topics are ordered, and how many replicas the master
 });
 
 test("the tier records each broker's own settings, and keeps them while that broker refuses to tell", async (t) => {
-  const { slave, node, commit, reconcile } = await reconciling(t);
-  commit({ type: 'tier.raiseLevel', level: PLUG_IN_LEVEL });
+  const { slave, node, reconcile } = await reconciling(t);
   const minimums = () =>
     [1, 2].map((id) => node.store.brokerSets.get(BROKER_A)?.brokers.get(id)?.minInSyncReplicas);
   slave.minInSyncReplicas = 2;

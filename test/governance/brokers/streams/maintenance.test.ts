@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import type { Redis } from 'ioredis';
 import { incarnation, topicName } from '../../../../src/core/primitives/identifiers.ts';
-import { CONSUMERS_LEVEL } from '../../../../src/core/state/state-parts.ts';
 import { delayedKey, SCHEDULE_SCRIPT } from '../../../../src/core/streams/delayed.ts';
 import { deadLettersKey } from '../../../../src/core/streams/keys.ts';
 import { TRIM_SCRIPT } from '../../../../src/core/streams/trimming.ts';
@@ -304,18 +303,6 @@ describe('the maintenance', () => {
       async () => (await figure(b, 'total_connections_received')) > connections + 1,
     );
     assert.equal(await hasUser(b), false);
-  });
-
-  it('sends nothing before the upgrade is finished', async (t) => {
-    const { node, start, sent, rounds } = await streamsFixture(t);
-    const status = t.mock.method(node, 'status');
-    node.store.featureLevel = CONSUMERS_LEVEL - 1;
-    start();
-    await eventually('some rounds', () => status.mock.callCount() > 10);
-    assert.deepEqual(sent, []);
-    node.store.featureLevel += 1;
-    node.store.appliedIndex += 1;
-    await rounds(1);
   });
 
   it('reaches the last of many topics within its budget', async (t) => {

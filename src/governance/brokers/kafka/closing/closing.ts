@@ -1,7 +1,6 @@
 /** Closes a topic with an ACL where that is safe, and otherwise with a size limit. */
 import { durationText } from '../../../../core/primitives/figure-text.ts';
 import { firstNames } from '../../../../core/primitives/lists.ts';
-import { KAFKA_CLOSING_LEVEL, KEPT_CLOSINGS_LEVEL } from '../../../../core/state/tier/kafka-notes.ts';
 import type { Closing, ClosingCheck, WritableOutcome } from '../../../topics/closings.ts';
 import type { ClosingPlan, ClosingPurpose, Side } from '../../../topics/sides.ts';
 import { EXTERNAL_LIMITS } from '../../port.ts';
@@ -14,12 +13,6 @@ import { transactionalProducers } from './transactions.ts';
 
 const HARM_OF_LIMIT =
   'Older Java producers then resend their batches until their delivery timeout, and Kafka Streams without exactly-once can lose its output.';
-
-/** Why the topic can only be closed with the size limit, or null if an ACL can close it. */
-const whyOnlyLimit = async ({ client, place, facts }: AtPlace): Promise<string | null> =>
-  facts.featureLevel < KAFKA_CLOSING_LEVEL
-    ? '`pollux tier upgrade finish` has not been run'
-    : whyNoAcl(client, place.topic);
 
 async function transactionObstacle(
   { client, place: { topic } }: AtPlace,
@@ -41,7 +34,7 @@ async function isAdopted({ client, place, facts }: AtPlace): Promise<boolean> {
 
 export async function planClosing(at: AtPlace, purpose: ClosingPurpose): Promise<ClosingPlan> {
   const { topic } = at.place;
-  const why = await whyOnlyLimit(at);
+  const why = await whyNoAcl(at.client, topic);
   if (why === null) {
     const ofSuperUsers =
       purpose === 'move'
@@ -66,7 +59,6 @@ export async function planClosing(at: AtPlace, purpose: ClosingPurpose): Promise
 
 /** Stores Kafka's id of the topic that a move closes. */
 async function noteClosedId({ client, place, facts }: AtPlace, notes: Notes): Promise<void> {
-  if (facts.featureLevel < KEPT_CLOSINGS_LEVEL) return;
   const closedId = orThrow((await client.partitionsOf(place.topic))[0]).topicId;
   if (closedId !== facts.kafkaNote?.closedId) await notes.write({ closedId });
 }
@@ -83,7 +75,7 @@ async function close(
   const limit = await readLimit(at);
   if (limit.isSet && isRepeated) return false;
   if (isForMove) await noteClosedId(at, notes);
-  const why = await whyOnlyLimit(at);
+  const why = await whyNoAcl(at.client, at.place.topic);
   if (why === null) {
     const wasAllowed = await denyWrites(at, notes);
     // The ACL is enough for a write stop. A move also needs the size limit, which stops super users too, because nobody
@@ -116,7 +108,7 @@ async function isDeleted(at: AtPlace, notes: Notes): Promise<boolean> {
   const partitions = (await client.metadata([place.topic])).topics.get(place.topic);
   if (isKafkaError(partitions, 'UNKNOWN_TOPIC_OR_PARTITION')) return true;
   const closedId = facts.kafkaNote?.closedId;
-  // The id is missing if the move closed the topic before the upgrade was finished.
+  // The id is missing if the move closed the topic below feature level 10.
   if (closedId === undefined) await noteClosedId(at, notes);
   return closedId !== undefined && closedId !== orThrow(partitions)[0]?.topicId;
 }
@@ -137,7 +129,7 @@ export async function keepClosed(
  */
 export async function reopenTopic(at: AtPlace, notes: Notes): Promise<WritableOutcome> {
   const hasRoom = await removeLimit(at, notes);
-  const deniedOn = at.facts.featureLevel >= KAFKA_CLOSING_LEVEL ? await removeDenial(at, notes) : [];
+  const deniedOn = await removeDenial(at, notes);
   const refuses = `Kafka cluster ${at.place.group} refuses writes to topic ${at.place.topic}`;
   if (deniedOn.length > 0)
     return {

@@ -3,7 +3,6 @@
  * markers that end transactions need no right on the topic. ACLs do not apply to super users, who can still write.
  */
 
-import { KEPT_CLOSINGS_LEVEL } from '../../../../core/state/tier/kafka-notes.ts';
 import type { AtPlace } from '../access.ts';
 import { type KafkaClient, KafkaError, orThrow, type RequestTarget } from '../client/kafka-client.ts';
 import type { Notes } from '../notes.ts';
@@ -122,8 +121,7 @@ export async function denyWrites(
 ): Promise<boolean> {
   const { isDenied, isSigned } = orThrow<TopicAcls>(await readAcls(client, topic));
   const isOwn = isSigned || !isDenied;
-  if (isOwn && !facts.kafkaNote?.isDenied && facts.featureLevel >= KEPT_CLOSINGS_LEVEL)
-    await notes.write({ isDenied: true });
+  if (isOwn && !facts.kafkaNote?.isDenied) await notes.write({ isDenied: true });
   if (!isDenied) {
     const denials = [SIGNATURE, EVERYBODY].map((principal) => denialOf(client, topic, principal));
     const { results } = await client.askAny((broker) =>

@@ -9,7 +9,7 @@
 
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { KAFKA_CLOSING_LEVEL, type KafkaNote } from '../../../../core/state/tier/kafka-notes.ts';
+import type { KafkaNote } from '../../../../core/state/tier/kafka-notes.ts';
 import { EXTERNAL_LIMITS } from '../../port.ts';
 import type { AtPlace } from '../access.ts';
 import { changeSettings, readSettings } from '../admin.ts';
@@ -25,17 +25,12 @@ type OwnSettings = NonNullable<KafkaNote['formerSettings']>;
 const NAMES = { batchBytes: 'max.message.bytes', compression: 'compression.type' } as const;
 const CLOSED = { batchBytes: '78', compression: 'gzip' } as const;
 /**
- * The `max.message.bytes` with which pollux 0.3.0 closes a topic. It is used as long as the tier can roll back, because
- * 0.3.0 reopens only topics that have this value.
+ * The `max.message.bytes` of a topic that was closed below feature level 9. Such a topic may still be closed. Its former
+ * value is in the topic's `batchBytes`.
  */
 const OLD_LIMIT = '0';
 
-type SizeLimit = {
-  readonly isSet: boolean;
-  readonly own: OwnSettings;
-  /** The `max.message.bytes` in force, whether it is inherited or not. */
-  readonly effectiveBytes: number;
-};
+type SizeLimit = { readonly isSet: boolean; readonly own: OwnSettings };
 
 export async function readLimit(
   { client, place: { topic } }: AtPlace,
@@ -52,7 +47,6 @@ export async function readLimit(
     isSet:
       batchBytes === OLD_LIMIT || (batchBytes === CLOSED.batchBytes && compression === CLOSED.compression),
     own: { batchBytes, compression },
-    effectiveBytes: Number(settings.get(NAMES.batchBytes)?.value),
   };
 }
 
@@ -90,10 +84,6 @@ async function change({ client, place }: AtPlace, from: OwnSettings, to: OwnSett
  */
 export async function setLimit(at: AtPlace, limit: SizeLimit, notes: Notes): Promise<void> {
   const { facts } = at;
-  if (facts.featureLevel < KAFKA_CLOSING_LEVEL) {
-    if (facts.batchBytes !== limit.effectiveBytes) await notes.writeBatchBytes(limit.effectiveBytes);
-    return change(at, limit.own, { ...limit.own, batchBytes: OLD_LIMIT });
-  }
   const formerSettings = openSettings(at, limit);
   // Write the note only if it differs. A change of settings that Kafka refuses is retried every few seconds, and the
   // retries must not fill the Raft log.

@@ -2,8 +2,8 @@
 
 import { accepted, type Result, refused } from '../../../../core/primitives/refusal.ts';
 import type { Command } from '../../../../core/state/command.ts';
-import { SETTLED_OFFSETS_LEVEL, withSettled } from '../../../../core/state/settled-offsets.ts';
-import { KAFKA_SETTLING_LEVEL } from '../../../../core/state/tier/kafka-notes.ts';
+import { withSettled } from '../../../../core/state/settled-offsets.ts';
+import { FEATURE_LEVEL } from '../../../../core/state/state-parts.ts';
 import type { SettleAction } from '../../../topics/messages/dead-letters.ts';
 import type { Counted } from '../../../topics/messages/views.ts';
 import { refuseUnknownLetter, settleByPlace } from '../../dead-letters.ts';
@@ -52,18 +52,9 @@ function settlingCommandOf(
   const { topicId, oldest, settled } = log;
   const { key } = here.external;
   const added = { offsets: ids.map(offsetOf), oldest };
-  const united = withSettled(settled, added, here.facts.featureLevel);
+  const united = withSettled(settled, added, FEATURE_LEVEL);
   if (!united.ok) return united;
-  return accepted(
-    here.facts.featureLevel >= SETTLED_OFFSETS_LEVEL
-      ? { type: 'externalCluster.addSettled', key, consumerGroup, topicId, ...added }
-      : {
-          type: 'externalCluster.noteSettled',
-          key,
-          settled: { consumerGroup, topicId, ranges: united.value.ranges },
-          former: settled.ranges,
-        },
-  );
+  return accepted({ type: 'externalCluster.addSettled', key, consumerGroup, topicId, ...added });
 }
 
 async function noteSettled(settling: Settling, ids: readonly string[]): Promise<Result<unknown>> {
@@ -122,11 +113,6 @@ async function resend(settling: Settling): Promise<Result<unknown>> {
  */
 async function settleAt(here: AtPlace, order: Order): Promise<Result<unknown>> {
   const { consumerGroup, topic } = order.of;
-  if (here.facts.featureLevel < KAFKA_SETTLING_LEVEL)
-    return refused(
-      'upgradeUnfinished',
-      'Dead letters on Kafka can be resent or dropped only after `pollux tier upgrade finish`.',
-    );
   if (!here.facts.declaredGroups.includes(consumerGroup)) return refuseUndeclared(consumerGroup, topic);
   const ids = order.ids.toSorted((one, other) => offsetOf(one) - offsetOf(other));
   const settling = { ...order, ids, here, log: await openLetterLog(here, consumerGroup) };

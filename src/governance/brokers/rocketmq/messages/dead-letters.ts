@@ -6,12 +6,13 @@
 import { groupName } from '../../../../core/primitives/identifiers.ts';
 import { byText } from '../../../../core/primitives/lists.ts';
 import { SEARCH_LIMITS } from '../../../../core/primitives/message-life.ts';
-import { endOf, nextOutside, type OffsetSet } from '../../../../core/primitives/offset-sets.ts';
+import { nextOutside, type OffsetSet } from '../../../../core/primitives/offset-sets.ts';
 import { accepted, type Refusal, type Result, refused } from '../../../../core/primitives/refusal.ts';
 import type { Command } from '../../../../core/state/command.ts';
 import type { SettledLetters } from '../../../../core/state/rocketmq/broker-set-state.ts';
 import { DEAD_LETTER_PREFIX, popRetryTopics } from '../../../../core/state/rocketmq/topic-queries.ts';
-import { SETTLED_OFFSETS_LEVEL, withSettled } from '../../../../core/state/settled-offsets.ts';
+import { withSettled } from '../../../../core/state/settled-offsets.ts';
+import { FEATURE_LEVEL } from '../../../../core/state/state-parts.ts';
 import type { TopicPlace } from '../../../../core/state/topic-view.ts';
 import type { StoredMessage } from '../../../../rocketmq/wire/messages/stored.ts';
 import type {
@@ -70,31 +71,20 @@ function letterOf(set: string, message: StoredMessage, isWhole = false): DeadLet
 
 /** The command that records these letters as settled, or the refusal that it would get for lack of room. */
 function settlingCommandOf(
-  { place, facts, record, settled, minOffset }: Queue,
+  { place, record, settled, minOffset }: Queue,
   consumerGroup: string,
   letters: readonly StoredMessage[],
 ): Result<Command> {
   const added = { offsets: letters.map(({ queueOffset }) => queueOffset), oldest: minOffset };
-  const united = withSettled(settled, added, facts.featureLevel);
+  const united = withSettled(settled, added, FEATURE_LEVEL);
   if (!united.ok) return united;
-  const named = { set: groupName(place.group), consumerGroup };
-  const storedWallMsAt = (offset: number): number =>
-    letters.find(({ queueOffset }) => queueOffset === offset)?.storedWallMs ?? record?.lastStoredWallMs ?? 0;
-  if (facts.featureLevel < SETTLED_OFFSETS_LEVEL)
-    return accepted({
-      type: 'rocketmqTopic.noteSettled',
-      settled: {
-        ...named,
-        ranges: united.value.ranges,
-        lastStoredWallMs: storedWallMsAt(endOf(united.value) - 1),
-      },
-      former: record?.ranges ?? null,
-    });
+  const lastOffset = Math.max(...added.offsets);
   return accepted({
     type: 'rocketmqTopic.addSettled',
-    ...named,
+    set: groupName(place.group),
+    consumerGroup,
     ...added,
-    lastStoredWallMs: storedWallMsAt(Math.max(...added.offsets)),
+    lastStoredWallMs: letters.find(({ queueOffset }) => queueOffset === lastOffset)?.storedWallMs ?? 0,
     voidWallMs: record === undefined || settled === record ? null : record.lastStoredWallMs,
   });
 }

@@ -19,10 +19,7 @@ const OP_TOPIC = 'RMQ_SYS_TRANS_OP_HALF_TOPIC';
  */
 const CHECKER = `${HALF_TOPIC}@CID_RMQ_SYS_TRANS`;
 
-/**
- * Clients of pollux 0.2.0 reject a `fate` that they do not know, so each state of a transaction uses the closest
- * existing value.
- */
+/** `fate` has no values for transactions, so each state uses the closest one, and `transaction` has the exact state. */
 const FATES = {
   open: {
     fate: 'delayed',

@@ -8,7 +8,6 @@ import { keyClassOf } from '../../../../core/primitives/queue-counts.ts';
 import { accepted, type Result, refused } from '../../../../core/primitives/refusal.ts';
 import { findTopic } from '../../../../core/state/queries.ts';
 import type { Topic } from '../../../../core/state/state.ts';
-import { GOVERNANCE_LEVEL } from '../../../../core/state/state-parts.ts';
 import type { TopicState } from '../../../../core/state/topic-view.ts';
 import { CUT_FIELDS, cutKey } from '../../../../core/streams/keys.ts';
 import {
@@ -130,9 +129,8 @@ export async function clearLeftoverCuts(
   state: TopicState,
   topic: Topic,
 ): Promise<Result<unknown>> {
-  const { tierId, appliedIndex: index, featureLevel } = state;
-  const mayHaveLeftovers =
-    topic.order && (topic.change?.phase ?? 'preparing') === 'preparing' && featureLevel >= GOVERNANCE_LEVEL;
+  const { tierId, appliedIndex: index } = state;
+  const mayHaveLeftovers = topic.order && (topic.change?.phase ?? 'preparing') === 'preparing';
   if (!mayHaveLeftovers || tierId === null || findTopic(state, topic.cluster, topic.name) !== topic)
     return accepted(null);
   const found = await session.ask(['EXISTS', ...cutKeysOn(topic, session.group.key)], integerReply);
