@@ -1,6 +1,6 @@
 /**
  * One platform through a night and three losses of its tier: Redis servers, brokers that register over HTTP, and RocketMQ
- * brokers by a script. Producers of this release and of 793f217 run throughout. Each test goes on from the one before.
+ * brokers by a script. A producer runs throughout. Each test goes on from the one before.
  */
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
@@ -29,7 +29,6 @@ import { freePort } from '../support/ports.ts';
 import { readBack } from '../support/read-back.ts';
 import { remotingClient } from '../support/remoting-client.ts';
 import { environmentOf, foundTier, startTier } from '../support/tier.ts';
-import { buildFormer, whyNoFormer } from './former-build.ts';
 
 const REDIS = 'orders-a';
 const HTTP = 'queues-a';
@@ -40,7 +39,7 @@ const KEPT = 2;
 let ground: Ground;
 const httpBrokers: HttpBroker[] = [];
 const rocketmqBrokers: RocketmqBroker[] = [];
-const writers: Writer[] = [];
+let writer: Writer;
 
 const fileOf = (name: string): string => join(ground.tier.directory, name);
 const server = (nth: number): GroundServer => ground.groups[0]?.servers[nth - 1] ?? assert.fail();
@@ -59,8 +58,8 @@ class Writer {
   readonly #producer: Producer;
   #isOpen = true;
 
-  constructor(Kind: typeof Producer) {
-    this.#producer = new Kind({ nodes: ground.tier.urls, idc: 'idc-a' });
+  constructor() {
+    this.#producer = new Producer({ nodes: ground.tier.urls, idc: 'idc-a' });
     void this.#write();
   }
 
@@ -140,8 +139,9 @@ const epochRecordAfter = (name: string, epoch: number) =>
   });
 
 const acknowledgedIn = (epoch: number) =>
-  eventually(`every producer writes in epoch ${epoch}`, () =>
-    writers.every(({ acknowledged }) => (acknowledged.at(-1)?.epoch ?? 0) >= epoch),
+  eventually(
+    `every producer writes in epoch ${epoch}`,
+    () => (writer.acknowledged.at(-1)?.epoch ?? 0) >= epoch,
   );
 
 async function switchOver(): Promise<void> {
@@ -180,17 +180,17 @@ async function assertGoesOn(earlier: Awaited<ReturnType<typeof counters>>): Prom
   for (const [name, value] of Object.entries(earlier))
     assert.ok((now[name] ?? 0) > value, `${name} went from ${value} to ${now[name]}`);
   await acknowledgedIn(earlier.redisEpoch + 1);
-  const promised = writers.map(({ acknowledged }) => [...acknowledged]);
+  const promised = [...writer.acknowledged];
   const kept = await readBack(ground);
   assert.deepEqual(
-    promised.flat().filter(({ id }) => !kept.has(id)),
+    promised.filter(({ id }) => !kept.has(id)),
     [],
   );
-  for (const epochs of promised.map((writes) => writes.map(({ epoch }) => epoch)))
-    assert.deepEqual(
-      epochs,
-      epochs.toSorted((one, other) => one - other),
-    );
+  const epochs = promised.map(({ epoch }) => epoch);
+  assert.deepEqual(
+    epochs,
+    epochs.toSorted((one, other) => one - other),
+  );
 }
 
 async function replaceTier(): Promise<void> {
@@ -205,15 +205,13 @@ async function replaceTier(): Promise<void> {
 }
 
 before(async () => {
-  const former = whyNoFormer('793f217') === null ? buildFormer('793f217') : null;
   ground = await prepareGround({
     layout: [{ group: REDIS, sites: ['idc-a', 'idc-a', 'idc-b', 'idc-b'] }],
     detectionMs: DETECTION_MS,
     redisConfig: ['user owner on >owner ~* &* +@all'],
     tier: { configuration: { backups: { directory: 'scheduled', intervalSeconds: 1, keep: KEPT } } },
   });
-  writers.push(new Writer(Producer));
-  if (former !== null) writers.push(new Writer((await import(former.producerFile)).Producer));
+  writer = new Writer();
   for (const [nth, site] of ['idc-a', 'idc-a', 'idc-b'].entries())
     new HttpBroker(
       ground.tier,
@@ -230,7 +228,7 @@ before(async () => {
 });
 
 after(async () => {
-  await Promise.all([...writers, ...rocketmqBrokers].map((one) => one.close()));
+  await Promise.all([writer, ...rocketmqBrokers].map((one) => one?.close()));
   await Promise.all(httpBrokers.map((broker) => broker.silence()));
   await ground?.close();
 });

@@ -1,4 +1,4 @@
-/** A tier that was installed from the npm package of 0.5.0 changes over to the Debian package under traffic, by the manual. */
+/** A tier that was installed from the npm package of the last release changes over to the Debian package under traffic, by the manual. */
 import assert from 'node:assert/strict';
 import type { ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
@@ -8,6 +8,7 @@ import { createInterface } from 'node:readline';
 import { text } from 'node:stream/consumers';
 import type { TestContext } from 'node:test';
 import { polluxVersion } from '../../src/main/version.ts';
+import { LAST_RELEASE } from '../released/releases.ts';
 import { eventually } from '../support/eventually.ts';
 import { type OwnHost, ownHost } from '../support/own-host.ts';
 import { startRedis } from '../support/redis-server.ts';
@@ -16,17 +17,16 @@ import { run } from '../support/tarball.ts';
 import { unpackFormer } from './former-build.ts';
 import { linuxFilesIn, namedBlock } from './linux-files.ts';
 
-export const FORMER_RELEASE = 'feeede52';
 const NODES = { 'pollux-a': 'idc-a', 'pollux-b': 'idc-b', 'pollux-w': 'witness' } as const;
 const PASSWORD = 'password-of-orders';
 
-/** The commands of the install page of 0.5.0. The last line stands in for systemd, which creates that folder. */
+/** The commands of the last release's install page. */
 const FORMER_INSTALLATION = `
   useradd --system --home-dir /var/lib/pollux --shell /usr/sbin/nologin pollux
-  mv pollux-node /etc/pollux
-  chown -R pollux: /etc/pollux
-  cp /etc/pollux/pollux.service /etc/systemd/system/
-  install -d -o pollux -m 700 /var/lib/pollux`;
+  install -d -o pollux -g pollux -m 700 /var/lib/pollux
+  cp pollux-node/pollux.service /etc/systemd/system/
+  mv -T pollux-node /etc/pollux
+  chown -R pollux: /etc/pollux`;
 
 /** Stands in for systemd, which prefers a unit in /etc to a package's. */
 class Service {
@@ -72,7 +72,7 @@ class Service {
 }
 
 async function installFormer(t: TestContext, sites: Sites, release: string, directory: string) {
-  const { source, remove } = unpackFormer(FORMER_RELEASE);
+  const { source, remove } = unpackFormer(LAST_RELEASE.commit);
   await run(source, 'npm', 'run', '--silent', 'build');
   await run(source, 'npm', 'pack', '--ignore-scripts', '--silent', '--pack-destination', directory);
   remove();
@@ -80,7 +80,7 @@ async function installFormer(t: TestContext, sites: Sites, release: string, dire
   for (const [name, site] of Object.entries(NODES)) {
     const host = await ownHost(await sites.host(site, name), join(directory, name));
     t.after(host.close);
-    await host.run(`npm install -g --prefix /usr/local ${directory}/pollux-0.5.0.tgz`);
+    await host.run(`npm install -g --prefix /usr/local ${directory}/pollux-${LAST_RELEASE.version}.tgz`);
     for (const file of linuxFilesIn(release)) cpSync(join(release, file), join(host.home, file));
     services.push(new Service(host));
   }

@@ -12,6 +12,7 @@ import { parse } from 'yaml';
 import { fetchThrough } from '../../src/net/outbound/fetch.ts';
 import { resolver } from '../../src/net/outbound/resolver.ts';
 import { readText } from '../manual/markdown.ts';
+import { LAST_RELEASE } from '../released/releases.ts';
 import { certificatesOf, issue } from '../support/certificates.ts';
 import { CHART, NAMESPACE, podsOf, renderChart, renderChartAt } from '../support/chart.ts';
 import { eventually } from '../support/eventually.ts';
@@ -206,10 +207,10 @@ test('the file of groups has the policy from the values, and a mistyped setting 
 
 // `helm upgrade --reuse-values` replaces the new chart's defaults with those of the installed one.
 test(
-  'the defaults of 0.5.0 give the same objects as the present ones',
-  leftOutIf(whyNoFormer('feeede52')),
+  `the defaults of ${LAST_RELEASE.version} give the same objects as the present ones`,
+  leftOutIf(whyNoFormer(LAST_RELEASE.commit)),
   async (t) => {
-    const { source, remove } = unpackFormer('feeede52', 'deploy/kubernetes/values.yaml');
+    const { source, remove } = unpackFormer(LAST_RELEASE.commit, 'deploy/kubernetes/values.yaml');
     t.after(remove);
     const mixed = join(source, 'deploy/kubernetes');
     cpSync(CHART, mixed, { recursive: true, force: false });

@@ -1,6 +1,6 @@
 /**
- * Ten consumers in four processes on one tier, three of them of the released SDK. None is told of another. The tests
- * follow each other, and judge by the applications' own logs.
+ * Ten consumers in four processes on one tier. None is told of another. The tests follow
+ * each other, and judge by the applications' own logs.
  */
 import assert from 'node:assert/strict';
 import { after, before, test } from 'node:test';
@@ -11,19 +11,13 @@ import { neverHandled, readUnderTwoGenerations, repeats } from '../faults/consum
 import { type Handling, handlingsIn, latestOfEachQueue, queueOf } from '../faults/consumers/log.ts';
 import { eventually } from '../support/eventually.ts';
 import { declareConsumerGroup, type Ground, operate, prepareGround, TOPIC } from '../support/ground.ts';
-import { leftOutIf } from '../support/left-out.ts';
 import { readBack } from '../support/read-back.ts';
-import { formerConsumerFile, whyNoFormer } from './former-build.ts';
 
-const FORMER = '793f217';
 const QUEUES = 20;
 const SENDS_PER_SECOND = 60;
 /** Two readers of one queue would take turns within so many messages. */
 const IN_A_ROW = 5;
 const LONE = 'a-5';
-const RELEASED = ['released-1', 'released-2', 'released-3'];
-
-const why = whyNoFormer(FORMER);
 
 let ground: Ground;
 let applications: Applications;
@@ -40,11 +34,7 @@ before(async () => {
   });
   await declareConsumerGroup(ground.admin, CONSUMER_GROUP);
   applications = new Applications(ground.tier);
-  applications.start({
-    idc: 'idc-b',
-    members: RELEASED,
-    consumerFile: why === null ? formerConsumerFile(FORMER) : undefined,
-  });
+  applications.start({ idc: 'idc-b', members: ['b-3', 'b-4', 'b-5'] });
   lone = applications.start({ idc: 'idc-a', members: [LONE] });
   senders = [
     applications.start({
@@ -87,12 +77,6 @@ const sharedAmong = (members: number, fromMs = monotonicMs()): Promise<Handling[
 test('ten consumers read two queues each, in their own IDC, and `pollux topic clients` lists them', async (t) => {
   const handlings = await sharedAmong(10);
   for (const { idc, group } of handlings) assert.equal(group, idc.replace('idc', 'orders'));
-  const withoutGeneration = new Set(
-    handlings.flatMap(({ member, generation }) => (generation === null ? [member] : [])),
-  );
-  await t.test(`three of them are of ${FORMER}`, leftOutIf(why), () =>
-    assert.deepEqual([...withoutGeneration].sort(), RELEASED),
-  );
   const listed = await operate(ground, 'topic clients');
   for (const { member } of handlings) assert.ok(listed.includes(member), listed);
   assert.deepEqual(readUnderTwoGenerations(applications.log()), []);

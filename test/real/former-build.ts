@@ -11,9 +11,7 @@ import { repositoryRoot } from '../support/repository.ts';
 export type FormerBuild = {
   /** The file of its command `pollux`. */
   readonly entry: string;
-  /** A module that exports its `Producer`. */
-  readonly producerFile: string;
-  /** The modules behind its package's exports. 793f217 has none. */
+  /** The modules behind its package's exports. */
   readonly packageFile: (entry: 'sdk' | 'admin' | 'contract') => string;
   remove(): void;
 };
@@ -36,10 +34,7 @@ export function whyNoFormer(release: string): string | null {
   }
 }
 
-/**
- * `release` is a commit. Its packages are those of this checkout, so a package that only a release needs stays among
- * the development dependencies: 0.3.0 imports `proxy-from-env`.
- */
+/** `release` is a commit. It uses the packages of this checkout, so each package that it imports has to stay installed. */
 export function unpackFormer(
   release: string,
   ...paths: readonly string[]
@@ -54,14 +49,9 @@ export function unpackFormer(
   return { source, remove };
 }
 
-/** The source file of a release's `Consumer`, for a process that runs under tsx. That is much quicker than a build. */
-export const formerConsumerFile = (release: string): string =>
-  path.join(unpackFormer(release, 'src', 'package.json').source, 'src/sdk/consumer.ts');
-
 /** The bundles, of which a release may lack some. A worker thread's bundle has the name by which its parent starts it. */
 const ENTRY_POINTS = {
   pollux: 'src/main/pollux.ts',
-  producer: 'src/sdk/producer.ts',
   sdk: 'src/sdk/index.ts',
   admin: 'src/sdk/admin-client.ts',
   contract: 'src/contract/index.ts',
@@ -88,7 +78,7 @@ export function buildFormer(release: string): FormerBuild {
     format: 'esm',
   });
   const fileOf = (name: keyof typeof ENTRY_POINTS): string => path.join(outdir, `${name}.js`);
-  return { entry: fileOf('pollux'), producerFile: fileOf('producer'), packageFile: fileOf, remove };
+  return { entry: fileOf('pollux'), packageFile: fileOf, remove };
 }
 
 /** A machine whose node runs the command that `entry` names at each start, instead of this build's. */

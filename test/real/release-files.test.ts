@@ -17,10 +17,11 @@ import { after, before, describe, it, type TestContext } from 'node:test';
 import { polluxVersion } from '../../src/main/version.ts';
 import { findJars, VERSIONS } from '../interop/rocketmq/jars.ts';
 import { codeBlocksOf, readText } from '../manual/markdown.ts';
+import { LAST_RELEASE } from '../released/releases.ts';
 import { LEFT_OUT, leftOutIf } from '../support/left-out.ts';
 import { longFile } from '../support/long.ts';
 import { copyCheckout, run } from '../support/tarball.ts';
-import { changesOver, FORMER_RELEASE } from './change-over.ts';
+import { changesOver } from './change-over.ts';
 import { whyNoFormer } from './former-build.ts';
 import { linuxFilesIn, testLinuxFiles } from './linux-files.ts';
 import { follow, noSites, testStartPages, unpack } from './start-pages.ts';
@@ -164,8 +165,8 @@ describe('the files of a release', () => {
   testLinuxFiles(release, directory);
 
   it(
-    'a tier of 0.5.0 changes over to the Debian package',
-    leftOutIf(noSites ?? whyNoFormer(FORMER_RELEASE)),
+    'a tier of the last release changes over to the Debian package',
+    leftOutIf(noSites ?? whyNoFormer(LAST_RELEASE.commit)),
     (t) => changesOver(t, release, join(directory, 'change-over')),
   );
 });

@@ -1,6 +1,6 @@
 /**
  * Data directories of released builds, opened by this one: everything in them is served as it was, and goes on to be
- * after a clean stop. What that node offers over HTTP is held against the releases as well.
+ * after a clean stop. What that node offers over HTTP is held against the last release as well.
  */
 import assert from 'node:assert/strict';
 import { mkdtempSync, rmSync } from 'node:fs';
@@ -20,7 +20,7 @@ import { checkConfiguration, metricTypes, unpackDirectory } from '../released/bu
 import { differences } from '../released/compare.ts';
 import { expectedAnswers } from '../released/corrections.ts';
 import { killRunningNodes, type OneNode, startOneNode } from '../released/one-node.ts';
-import { FIRST_RELEASE, fixturePath, RELEASES, readFixture } from '../released/releases.ts';
+import { FIRST_RELEASE, fixturePath, LAST_RELEASE, RELEASES, readFixture } from '../released/releases.ts';
 import { openApiBreaks } from '../released/schema-changes.ts';
 import { eventually } from '../support/eventually.ts';
 import { long } from '../support/long.ts';
@@ -129,7 +129,7 @@ for (const release of RELEASES)
         for (const key of kept) assert.equal(await keyValue(first, key), 'the snapshot');
         const written = await first.call('POST', '/v1/key-values', { key: 'later', value: 'a later build' });
         assert.equal(written.status, 200, 'the token of the release is known');
-        if (archive === 'log')
+        if (release === LAST_RELEASE.commit && archive === 'log')
           await t.test('its routes, fields, codes and metrics are there', () =>
             assertInterfacesOf(release, first),
           );
@@ -163,13 +163,9 @@ for (const release of RELEASES)
         await assertServes(node, restored.answers);
         assert.equal(await node.stop(), 0);
       });
-
-    it('its configuration with every key is taken', () => {
-      const said = checkConfiguration(
-        entry,
-        fixturePath(release, 'configuration.yaml'),
-        path.join(scratch, release),
-      );
-      assert.match(said, /can be used/);
-    });
   });
+
+it("the last release's configuration with every key is taken", () => {
+  const file = fixturePath(LAST_RELEASE.commit, 'configuration.yaml');
+  assert.match(checkConfiguration(entry, file, path.join(scratch, 'configuration')), /can be used/);
+});

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { isDeepStrictEqual } from 'node:util';
 import type { UpgradeAnswer } from '../../src/contract/upgrade.ts';
+import { FEATURE_LEVEL } from '../../src/core/state/state-parts.ts';
 import type { AdminClient } from '../../src/sdk/admin-client.ts';
 import type { Producer } from '../../src/sdk/producer.ts';
 import { eventually } from '../support/eventually.ts';
@@ -136,6 +137,26 @@ export class UpgradedTier {
     return body as UpgradeAnswer;
   }
 
+  /** Runs `pollux tier upgrade finish` twice, and waits until every node uses this build's feature level. */
+  async finishUpgrade(...options: readonly string[]): Promise<void> {
+    await eventually('the first node is connected to all others', async () =>
+      (await this.upgradeSeenBy(this.nodes[0])).members.every(({ connected }) => connected),
+    );
+    const finished = await this.pollux('tier', 'upgrade', 'finish', ...options);
+    assert.equal(finished.code, 0, finished.stderr);
+    await this.untilLevel(FEATURE_LEVEL);
+    assert.equal((await this.upgradeSeenBy(this.nodes[0])).finished, true);
+    assert.equal((await this.pollux('tier', 'upgrade', 'finish')).code, 0, 'said twice');
+  }
+
+  async untilLevel(level: number): Promise<void> {
+    for (const node of this.nodes)
+      await eventually(
+        `${node.name} uses feature level ${level}`,
+        async () => (await this.upgradeSeenBy(node)).featureLevel === level,
+      );
+  }
+
   async master(): Promise<GroundServer> {
     const { master } = await this.ground.group(GROUP);
     const server = this.servers.find(({ id }) => id === master?.replica);
@@ -143,14 +164,18 @@ export class UpgradedTier {
     return server;
   }
 
-  /** Kills the master, and starts it again once its successor takes writes. */
-  async loseMaster(): Promise<void> {
-    const master = await this.master();
-    await master.redis.kill();
+  async untilReplaced(master: GroundServer): Promise<void> {
     await eventually('another server is the master', async () => {
       const group = await this.ground.group(GROUP);
       return group.phase.kind === 'active' && group.master?.replica !== master.id;
     });
+  }
+
+  /** Kills the master, and starts it again once its successor takes writes. */
+  async loseMaster(): Promise<void> {
+    const master = await this.master();
+    await master.redis.kill();
+    await this.untilReplaced(master);
     await this.allWriteOn();
     await master.redis.start();
   }

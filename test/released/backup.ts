@@ -25,7 +25,15 @@ export async function restoreInto(
   const node = await startOneNode({ entry, directory });
   await untilFinished(node);
   // With a named epoch the restore does not depend on the clock, which may be behind that of the backup.
-  const printed = await polluxAt(entry, node, ['restore', backup, '--apply', '--epoch', '1000', '--json']);
+  const printed = await polluxAt(entry, node, [
+    'tier',
+    'restore',
+    backup,
+    '--apply',
+    '--epoch',
+    '1000',
+    '--json',
+  ]);
   const { steps }: { steps: readonly { action: string; kind: string; name: string }[] } = JSON.parse(printed);
   return { node, steps: steps.map(({ action, kind, name }) => `${action} ${kind} ${name}`) };
 }

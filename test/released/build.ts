@@ -8,9 +8,9 @@ import { selfSignedPem } from '../support/self-signed.ts';
 const LEFT_OUT = ['--exclude=LOG', '--exclude=LOG.old'];
 const ALIKE = ['--sort=name', '--mtime=@0', '--owner=0', '--group=0', '--numeric-owner'];
 
-/** Packs `data` below `directory`. */
-export const packDirectory = (directory: string, archive: string): void => {
-  execFileSync('tar', ['-czf', archive, ...ALIKE, ...LEFT_OUT, '-C', directory, 'data']);
+/** Packs the folders `names` below `directory`. */
+export const packDirectory = (directory: string, archive: string, names = ['data']): void => {
+  execFileSync('tar', ['-czf', archive, ...ALIKE, ...LEFT_OUT, '-C', directory, ...names]);
 };
 
 export function unpackDirectory(archive: string, directory: string): void {

@@ -1,6 +1,7 @@
 /** Command lines as somebody typed them, run to their first question to the tier, which refuses it. */
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import path from 'node:path';
+import type { CommandUnknownOpts } from 'commander';
 import { selfSignedPem } from '../support/self-signed.ts';
 
 const REFUSAL = { code: 'unauthorized', message: 'this tier refuses everything' } as const;
@@ -14,19 +15,24 @@ type World = {
   readonly version: string;
   readonly recoverNode?: (order: object) => Promise<{ readonly ok: false; readonly refusal: typeof REFUSAL }>;
 };
-export type RunCli = (argv: readonly string[], io: World) => Promise<number>;
 
-/** The first request of a command line, its order to recover a node, or the exit code of one that needs neither. */
+/** The command line of a build. */
+export type Cli = {
+  runCli(argv: readonly string[], io: World, services: readonly CommandUnknownOpts[]): Promise<number>;
+  /** Make the commands `dev`, `serve` and `gateway`, which have no action yet. */
+  readonly services: readonly (() => CommandUnknownOpts)[];
+};
+
+/** The first request of a command line, its order to recover a node, what it starts a service with, or else its exit code. */
 export type Asked =
   | { readonly method: string; readonly path: string; readonly body: unknown }
   | { readonly recovery: object }
+  | { readonly arguments: readonly string[]; readonly options: object }
   | { readonly exitCode: number };
 
 const WRONG_USAGE = 2;
 /** Stands for a folder without an archive. A search there asks no node, and ends with a refusal. */
 const EMPTY_ARCHIVE = 'EMPTY_ARCHIVE';
-/** A released node refuses a request for a page of these. The command then has to ask what the release asked. */
-const LISTS_WITHOUT_PAGES = ['/v1/groups', '/v1/topics', '/v1/consumer-groups', '/v1/broker-sets'];
 
 const APPLICATION = `
 name: checkout
@@ -106,26 +112,16 @@ function wordFor(word: string, directory: string, backup: string): string {
 }
 
 /**
- * What the line asks for first; an error with what was said where it fails before that. `runCli` is that of the build in
+ * What the line asks for first; an error with what was said where it fails before that. `cli` is that of the build in
  * question, `directory` takes the files that the line names, and `backup` stands for BACKUP_FILE.
  */
-export async function askedBy(
-  runCli: RunCli,
-  line: string,
-  directory: string,
-  backup: string,
-): Promise<Asked> {
+export async function askedBy(cli: Cli, line: string, directory: string, backup: string): Promise<Asked> {
   let said = '';
   let first: Asked | null = null;
   const keep = { write: (text: string) => (said += text) };
   const refuse: typeof fetch = async (input, init) => {
     const request = new Request(input, init);
-    const { pathname, search, searchParams } = new URL(request.url);
-    if (LISTS_WITHOUT_PAGES.includes(pathname) && searchParams.has('limit'))
-      return Response.json(
-        { error: { code: 'invalidRequest', message: 'unknown field limit' } },
-        { status: 400 },
-      );
+    const { pathname, search } = new URL(request.url);
     const text = await request.text();
     first ??= {
       method: request.method,
@@ -136,18 +132,25 @@ export async function askedBy(
   };
   const words = line.split(' ').map((word) => wordFor(word, directory, backup));
   const env = { POLLUX_TOKEN: 'sesame', NEW_PASSWORD: 'a-new-password' };
-  const code = await runCli(words, {
+  const services = cli.services.map((make) => {
+    const service = make();
+    return service.action(() => {
+      first ??= { arguments: service.args, options: service.opts() };
+    });
+  });
+  const world: World = {
     stdout: keep,
     stderr: keep,
     env,
     isTTY: false,
     fetch: refuse,
-    version: '',
+    version: 'any',
     recoverNode: async (order) => {
       first ??= { recovery: { ...order, config: undefined } };
       return { ok: false, refusal: REFUSAL };
     },
-  });
+  };
+  const code = await cli.runCli(words, world, services);
   const mayBeRefused = first !== null || line.includes(EMPTY_ARCHIVE);
   if (mayBeRefused ? code === WRONG_USAGE : code !== 0)
     throw new Error(`${line}: exit code ${code}: ${said}`);

@@ -1,6 +1,5 @@
 /** The results that a release got wrong, with the right ones. The fixtures stay as the release wrote them. */
 import type { Answers } from './answers.ts';
-import type { Asked } from './command-lines.ts';
 import { readFixture } from './releases.ts';
 
 /** RocketMQ's masters in each IDC of a release's fixture. Releases up to 0.4.0 left them out of the IDC's count. */
@@ -20,13 +19,4 @@ export function expectedAnswers(release: string): Answers {
   for (const idc of (answers.http['/v1/status'] as Status).body.idcs)
     idc.masters += UNCOUNTED_MASTERS[release]?.[idc.name] ?? 0;
   return answers;
-}
-
-/** The first request of each of the release's command lines. An archiver now asks a path that a `client` token may read. */
-export function expectedRequests(release: string): Record<string, Asked> {
-  const lines = readFixture<Record<string, Asked>>(release, 'command-lines.json');
-  for (const [line, asked] of Object.entries(lines))
-    if (line.startsWith('archive run ') && 'path' in asked)
-      lines[line] = { ...asked, path: asked.path.replace('?', '/positions?') };
-  return lines;
 }

@@ -50,6 +50,7 @@ const SERVERS: readonly Step[] = [
   ['group.align'],
   ['group.noteAligned'],
   ['group.noteStranger'],
+  ['group.noteStranger', { isOfSuccessor: true }],
   ['group.noteStranger', { stranger: null }],
   ['reader.set'],
   ['reader.noteOrigin'],
@@ -113,10 +114,30 @@ const WATCH_AND_RELEASE: readonly Step[] = [
 
 const restored = { rank: 1, lineages: ['one'], withSharedAccounts: [], master: 'stock-1' };
 const successor = { rank: { id: 'later', origin: 'founded', epoch: 70_000_000 }, provenBy: 'node pollux-b' };
+/** The first promotion of a restored group leaves its `restoreCut`. A successor has taken one of its servers. */
+const RESTORED_MASTER: readonly Step[] = [
+  [
+    'group.promote',
+    {
+      key,
+      epoch: 10,
+      cutEpoch: null,
+      cut: 1_000n,
+      cutLineage: 'one',
+      candidate: 'stock-1',
+      members: [{ replica: 'stock-2', incarnation: 'run-2', caughtUp: false }],
+      incarnations: [{ replica: 'stock-2', incarnation: 'run-2' }],
+      candidates: [],
+    },
+  ],
+  ['group.activate', { key, epoch: 10 }],
+  ['group.noteStranger', { key, replica: 'stock-3', isOfSuccessor: true }],
+];
 const RESTORE: readonly Step[] = [
   ['restore.begin', { predecessors: ['founded', 'recovered'] }],
   ['group.add', { ...STOCK, recordId: 'stock-restored', restored }],
   ['restore.master', { key, replica: 'stock-1' }],
+  ...RESTORED_MASTER,
   ['group.remove', { key, releasedWallMs: 9 }],
   ['release.noteLogins', { key }],
   ['release.noteServer', { key, replica: 'stock-1' }],
@@ -126,6 +147,8 @@ const RESTORE: readonly Step[] = [
   ['restore.closedIdc'],
   ['restore.evacuatedGroup'],
   ['restore.evacuatedSet', { key: 'main/broker-c' }],
+  ['tier.noteSuccessor', { successor }],
+  ['tier.resume'],
   ['tier.noteSuccessor', { successor }],
 ];
 
@@ -328,6 +351,7 @@ const ROCKETMQ: readonly Step[] = [
   ['brokerSet.alterSyncStateSet'],
   ['brokerSet.setPolicy', { uncleanElection: true }],
   ['brokerSet.noteBroker'],
+  ['brokerSet.noteFloors'],
   ['brokerSet.noteWrites'],
   ['brokerSet.noteWrites', { fixedCopies: 2 }],
   ['registration.set', { complete: false, dataVersion: { stateVersion: 0, timestamp: 1_002, counter: 2 } }],
@@ -365,13 +389,28 @@ const forkedElection = (master: number, masterEpoch: number, changes: object): S
   },
 ];
 const hiddenFork = { offset: 4_096n, mayBeHidden: true, tailOf: 1, retainedAfterEpoch: 1 };
+const GAPS = {
+  lockouts: [{ user: 'shop', cause: 'missing' }],
+  hasAclAlone: true,
+  topics: { count: 2, named: ['TopicA'] },
+  groups: { count: 1, named: ['billing'] },
+  diskPercent: 91,
+  unread: 'no permission',
+};
 /** Two elections fork the log of a set. Its slaves end with a verdict of each kind, and with a tail yet to be measured. */
 const FORKS: readonly Step[] = [
   ...[1, 2, 3, 4].map(forkedBroker),
   forkedElection(1, 1, { loss: 'none' }),
   ['brokerSet.alterSyncStateSet', FORKED],
   forkedElection(2, 2, { reason: 'masterLost', loss: 'unknown', fork: hiddenFork }),
-  forkedElection(3, 3, { reason: 'operator', unsafe: true, fork: { ...hiddenFork, tailOf: 2 } }),
+  forkedElection(3, 3, {
+    reason: 'operator',
+    unsafe: true,
+    fork: { ...hiddenFork, tailOf: 2 },
+    floor: { masterEpoch: 3, offset: 4_096n, logEpoch: 2, isInherited: true },
+    knownLoss: 'broker 3 lacks 512 bytes',
+  }),
+  ['brokerSet.noteBroker', { ...FORKED, brokerId: 2, gaps: GAPS }],
   ['brokerSet.judgeFork', { ...FORKED, expectedMasterEpoch: 3, brokerId: 1 }],
   ['brokerSet.judgeFork', { ...FORKED, expectedMasterEpoch: 3, brokerId: 4, keepsTail: false }],
 ];

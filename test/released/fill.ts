@@ -286,6 +286,11 @@ async function registerRocketmq(node: OneNode): Promise<void> {
   const members = { syncStateSet: [1, 2], syncStateSetEpoch };
   const masterEpoch = Number(epochRecord.get('masterEpoch'));
   await sure('1001', master.alterSyncStateSet({ masterBrokerId: 1, masterEpoch }, members));
+  await eventually("the set's floor is committed", async () => {
+    for (const [position, caller] of [master, slave].entries())
+      caller.heartbeat(position + 1, { epoch: masterEpoch, polluxPlugIn: 'true', minInSyncReplicas: 1 });
+    return String(await taken(node, 'GET', '/v1/backup')).includes('"logEpoch"');
+  });
   const fields = { namespace: 'ORDER_TOPIC_CONFIG', key: 'TopicA', value: 'broker-a:4' };
   await sure('100', master.client.ask(REQUEST.putKvConfig, { fields }));
   await taken(node, 'PATCH', '/v1/broker-sets/broker-a', { detectionMs: 3_000, uncleanElection: true });

@@ -32,7 +32,7 @@ import {
 } from './answers.ts';
 import { polluxAt, restoreInto } from './backup.ts';
 import { checkConfiguration, metricTypes, packDirectory, unpackDirectory } from './build.ts';
-import { askedBy, type RunCli } from './command-lines.ts';
+import { askedBy, type Cli } from './command-lines.ts';
 import { common, isFields } from './compare.ts';
 import { exportOf } from './exports.ts';
 import { fillTier } from './fill.ts';
@@ -42,6 +42,7 @@ import { SCOPED_TOKENS, SDK_TOPICS, SET_TOPICS, scopedToken } from './fill-topic
 import { type OneNode, startOneNode, taken } from './one-node.ts';
 import { packageExports } from './package-exports.ts';
 import { emptyFields, releasedLog } from './released-log.ts';
+import { makeUncommittedTail, TAIL_FIXTURE } from './uncommitted-tail.ts';
 
 const [checkout, name] = process.argv.slice(2);
 if (checkout === undefined || name === undefined) {
@@ -89,7 +90,7 @@ async function makeDirectories(): Promise<void> {
   await taken(third, 'POST', '/v1/key-values', { key: 'behind', value: 'the snapshot' });
   const snapshotIndex = await metric(third, 'pollux_node_snapshot_index');
   assert.ok(snapshotIndex > 0 && snapshotIndex < (await metric(third, 'pollux_node_applied_index')));
-  await polluxAt(entry, third, ['backup', backup]);
+  await polluxAt(entry, third, ['tier', 'backup', backup]);
   assert.equal(await third.stop(), 0);
   packDirectory(directory, path.join(target, 'snapshot.tar.gz'));
 }
@@ -230,18 +231,13 @@ async function ask(archive: string, afterMs: number): Promise<Answers> {
   return { ...answers, callers };
 }
 
-/** Every command and option that help lists: `group release --plan`. Help leaves out aliases. */
-async function commandWords(runCli: RunCli, command: readonly string[] = []): Promise<string[][]> {
+/** Every command and option that help lists: `group release --plan`. */
+async function commandWords(cli: Cli, command: readonly string[] = []): Promise<string[][]> {
   let help = '';
   const keep = { write: (text: string) => (help += text) };
-  await runCli([...command, '--help'], {
-    stdout: keep,
-    stderr: keep,
-    env: {},
-    isTTY: false,
-    fetch,
-    version: '',
-  });
+  const world = { stdout: keep, stderr: keep, env: {}, isTTY: false, fetch, version: '' };
+  const services = cli.services.map((make) => make());
+  await cli.runCli([...command, '--help'], world, services);
   const options = [...help.matchAll(/^ {2}(?:-\w, )?(--[a-z-]+)/gm)].map(([, one = '']) => one);
   const words = options
     .filter((one) => one !== '--help' && one !== '--version')
@@ -249,7 +245,7 @@ async function commandWords(runCli: RunCli, command: readonly string[] = []): Pr
   if (!/^Usage: .*\[command\]/.test(help)) return [...words, [...command]];
   const sections = help.split('\n\n').filter((section) => !/^(Arguments|Examples):/.test(section));
   for (const [, below = ''] of sections.join('\n').matchAll(/^ {2}([a-z][a-z-]*)/gm))
-    words.push(...(await commandWords(runCli, [...command, below])));
+    words.push(...(await commandWords(cli, [...command, below])));
   return words;
 }
 
@@ -258,15 +254,21 @@ async function makeCommandLines(): Promise<void> {
     .trim()
     .split('\n');
   const words = lines.map((line) => new Set(line.split(' ')));
-  const runCli = await exportOf<RunCli>(checkout ?? '', 'runCli');
-  const without = (await commandWords(runCli)).filter(
+  const services = ['devCommand', 'serveCommand', 'gatewayCommand'].map((one) =>
+    exportOf<Cli['services'][number]>(checkout ?? '', one),
+  );
+  const cli: Cli = {
+    runCli: await exportOf(checkout ?? '', 'runCli'),
+    services: await Promise.all(services),
+  };
+  const without = (await commandWords(cli)).filter(
     (wanted) => !words.some((line) => wanted.every((word) => line.has(word))),
   );
   assert.deepEqual(without, [], 'commands and options that no line of command-lines.txt has');
   const askAll = async (): Promise<unknown> => {
     const directory = mkdtempSync(path.join(scratch, 'lines-'));
     const asked: Record<string, unknown> = {};
-    for (const line of lines) asked[line] = await askedBy(runCli, line, directory, backup);
+    for (const line of lines) asked[line] = await askedBy(cli, line, directory, backup);
     return asked;
   };
   // Some lines make a random secret.
@@ -312,7 +314,7 @@ async function makeConfiguration(): Promise<void> {
 /** No fixture may tell where it was made. */
 function checkPaths(): void {
   const unpacked = path.join(scratch, 'unpacked');
-  for (const archive of ['log.tar.gz', 'snapshot.tar.gz'])
+  for (const archive of ['log.tar.gz', 'snapshot.tar.gz', TAIL_FIXTURE])
     unpackDirectory(path.join(target, archive), path.join(unpacked, archive));
   const files = [target, unpacked]
     .flatMap((directory) => readdirSync(directory, { recursive: true, withFileTypes: true }))
@@ -330,6 +332,7 @@ write('commands.json', log);
 write('state.json', state);
 await makeConfiguration();
 await makeDirectories();
+await makeUncommittedTail(entry, path.join(target, TAIL_FIXTURE));
 await makeCommandLines();
 await makeRestore();
 const answers = [

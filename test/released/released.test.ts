@@ -7,6 +7,7 @@ import { describe, it } from 'node:test';
 import { z } from 'zod';
 import { parseBackup } from '../../src/backup/backup-file.ts';
 import { runCli } from '../../src/cli/run.ts';
+import { devCommand, gatewayCommand, serveCommand } from '../../src/cli/serve-command.ts';
 import { createMetadata } from '../../src/core/state/apply.ts';
 import type { Command } from '../../src/core/state/command.ts';
 import { decodeCommand, encodeCommand } from '../../src/core/state/command-codec.ts';
@@ -16,16 +17,12 @@ import { METRICS } from '../../src/platform/metrics.ts';
 import { applyEncoded, encodeSnapshot } from '../core/state/encoded-state.ts';
 import { buildDeclarations } from '../support/declarations.ts';
 import { repositoryRoot } from '../support/repository.ts';
-import { askedBy } from './command-lines.ts';
+import { type Asked, askedBy } from './command-lines.ts';
 import { differences, isFields } from './compare.ts';
-import { expectedRequests } from './corrections.ts';
 import { exportLines, type PackageExports, packageExports } from './package-exports.ts';
 import { type LogLine, markOf } from './released-log.ts';
-import { FIRST_RELEASE, fixturePath, RELEASES, readFixture } from './releases.ts';
+import { FIRST_RELEASE, fixturePath, LAST_RELEASE, RELEASES, readFixture } from './releases.ts';
 import { schemaBreaks } from './schema-changes.ts';
-
-/** Read once for all releases, because that takes the compiler some seconds. */
-let currentExports: ReturnType<typeof packageExports> | undefined;
 
 type Metric = { readonly type: string; readonly labels: readonly string[] | null };
 
@@ -41,12 +38,20 @@ function commandIn(encoded: string): Command {
 }
 
 it('there are releases to be held to', () => {
-  for (const release of [FIRST_RELEASE, '1464884', '2e89f2db', 'fe927475', '3d037122', 'feeede52'])
+  for (const release of [
+    FIRST_RELEASE,
+    '1464884',
+    '2e89f2db',
+    'fe927475',
+    '3d037122',
+    'feeede52',
+    '858cb532',
+  ])
     assert.ok(RELEASES.includes(release), release);
 });
 
 for (const release of RELEASES)
-  describe(`release ${release}`, () => {
+  describe(`the data of release ${release}`, () => {
     const log = readFixture<readonly LogLine[]>(release, 'commands.json');
     const state = readFixture<string>(release, 'state.json');
 
@@ -78,58 +83,61 @@ for (const release of RELEASES)
       assert.ok(written === state, 'the same content in other bytes');
     });
 
-    it('its command lines are understood, and ask for the same', async () => {
-      const directory = mkdtempSync(path.join(tmpdir(), 'pollux-lines-'));
-      const backup = fixturePath(release, 'tier.backup');
-      try {
-        const lines = Object.entries(expectedRequests(release));
-        assert.ok(lines.length > 50);
-        for (const [line, asked] of lines)
-          assert.deepEqual(differences(asked, await askedBy(runCli, line, directory, backup), line), []);
-      } finally {
-        rmSync(directory, { recursive: true });
-      }
-    });
-
-    it('its configuration keys are taken, with the same defaults', () => {
-      const old = readFixture<object>(release, 'configuration.json');
-      const now = z.toJSONSchema(configurationSchema, { io: 'input', unrepresentable: 'any' });
-      assert.deepEqual(schemaBreaks({ old, now }, 'sent', 'configuration'), []);
-    });
-
-    it('its metrics are there, with the same labels', () => {
-      const known: Readonly<Record<string, { kind: string; labels: readonly string[] }>> = METRICS;
-      const own = Object.entries(readFixture<Record<string, Metric>>(release, 'metrics.json')).filter(
-        ([, { labels }]) => labels !== null,
-      );
-      assert.ok(own.length > 50);
-      for (const [name, { type, labels }] of own)
-        assert.deepEqual([known[name]?.kind, known[name]?.labels], [type, labels], name);
-    });
+    if (release !== FIRST_RELEASE)
+      it('its backup file is read whole', async () => {
+        const file = fixturePath(release, 'tier.backup');
+        const backup = await parseBackup(createReadStream(file));
+        assert.ok(backup.ok, backup.ok ? '' : backup.refusal.message);
+        const [, header = '', saved] = readFileSync(file, 'utf8').split('\n');
+        assert.deepEqual(differences(JSON.parse(header), backup.value.header, 'header'), []);
+        assert.ok(
+          textOf(encodeSnapshot(backup.value.state)) === saved,
+          'its state is written with the same bytes',
+        );
+      });
   });
 
-for (const release of RELEASES.filter((one) => one !== FIRST_RELEASE))
-  describe(`backup and package of release ${release}`, () => {
-    it('its backup file is read whole', async () => {
-      const file = fixturePath(release, 'tier.backup');
-      const backup = await parseBackup(createReadStream(file));
-      assert.ok(backup.ok, backup.ok ? '' : backup.refusal.message);
-      const [, header = '', state] = readFileSync(file, 'utf8').split('\n');
-      assert.deepEqual(differences(JSON.parse(header), backup.value.header, 'header'), []);
-      assert.ok(
-        textOf(encodeSnapshot(backup.value.state)) === state,
-        'its state is written with the same bytes',
-      );
-    });
+describe(`the interfaces of ${LAST_RELEASE.version}`, () => {
+  const release = LAST_RELEASE.commit;
 
-    it('its package exports are there, with their members', async () => {
-      const released = exportLines(readFixture<PackageExports>(release, 'exports.json'));
-      assert.ok(released.includes('. Producer .send'));
-      currentExports ??= buildDeclarations().then(() => packageExports(repositoryRoot));
-      const now = new Set(exportLines(await currentExports));
-      assert.deepEqual(
-        released.filter((line) => !now.has(line)),
-        [],
-      );
-    });
+  it('its command lines are understood, and ask for the same', async () => {
+    const cli = { runCli, services: [devCommand, serveCommand, gatewayCommand] };
+    const directory = mkdtempSync(path.join(tmpdir(), 'pollux-lines-'));
+    const backup = fixturePath(release, 'tier.backup');
+    try {
+      const lines = Object.entries(readFixture<Record<string, Asked>>(release, 'command-lines.json'));
+      assert.ok(lines.length > 50);
+      for (const [line, asked] of lines)
+        assert.deepEqual(differences(asked, await askedBy(cli, line, directory, backup), line), []);
+    } finally {
+      rmSync(directory, { recursive: true });
+    }
   });
+
+  it('its configuration keys are taken, with the same defaults', () => {
+    const old = readFixture<object>(release, 'configuration.json');
+    const now = z.toJSONSchema(configurationSchema, { io: 'input', unrepresentable: 'any' });
+    assert.deepEqual(schemaBreaks({ old, now }, 'sent', 'configuration'), []);
+  });
+
+  it('its metrics are there, with the same labels', () => {
+    const known: Readonly<Record<string, { kind: string; labels: readonly string[] }>> = METRICS;
+    const own = Object.entries(readFixture<Record<string, Metric>>(release, 'metrics.json')).filter(
+      ([, { labels }]) => labels !== null,
+    );
+    assert.ok(own.length > 50);
+    for (const [name, { type, labels }] of own)
+      assert.deepEqual([known[name]?.kind, known[name]?.labels], [type, labels], name);
+  });
+
+  it('its package exports are there, with their members', async () => {
+    const released = exportLines(readFixture<PackageExports>(release, 'exports.json'));
+    assert.ok(released.includes('. Producer .send'));
+    await buildDeclarations();
+    const now = new Set(exportLines(await packageExports(repositoryRoot)));
+    assert.deepEqual(
+      released.filter((line) => !now.has(line)),
+      [],
+    );
+  });
+});

@@ -9,7 +9,10 @@ export const RELEASES: readonly string[] = readdirSync(directory, { withFileType
   .filter((entry) => entry.isDirectory())
   .map(({ name }) => name);
 
-/** The first release had neither backups nor package exports. */
+/** The release whose interfaces this build keeps, and from which it can be upgraded while the tier runs. */
+export const LAST_RELEASE = { commit: '858cb532', version: '0.6.0', featureLevel: 11 } as const;
+
+/** The first release had no backups. */
 export const FIRST_RELEASE = '793f217';
 
 export const fixturePath = (release: string, file: string): string => path.join(directory, release, file);

@@ -30,10 +30,10 @@ export function schemaBreaks({ old, now }: Pair, direction: Direction, where: st
   const former = schemaOf(old);
   const later = schemaOf(now);
   const problems: string[] = [];
-  // A default may come to be applied by the code that reads the setting. The schema then states it as `implied`.
-  const fallback = 'default' in former && !('default' in later) ? later['implied'] : later['default'];
-  if (direction === 'sent' && !isDeepStrictEqual(former['default'], fallback))
-    problems.push(`${where}: the default is ${JSON.stringify(fallback)}`);
+  // A default that the code applies when it reads the setting is stated as `implied`.
+  const [formerDefault, laterDefault] = [former, later].map((one) => one['default'] ?? one['implied']);
+  if (direction === 'sent' && !isDeepStrictEqual(formerDefault, laterDefault))
+    problems.push(`${where}: the default is ${JSON.stringify(laterDefault)}`);
   const before = alternatives(former);
   const after = alternatives(later);
   for (const one of before) {
@@ -70,21 +70,7 @@ function breaksOfOne(old: Schema, now: Schema, direction: Direction, where: stri
 const LOWER = ['minimum', 'exclusiveMinimum', 'minLength', 'minItems', 'minProperties'];
 const UPPER = ['maximum', 'exclusiveMaximum', 'maxLength', 'maxItems', 'maxProperties'];
 
-/** Fields of names may take RocketMQ's names as well. Such a pattern is tried on the shortest, the longest and all characters. */
-const RELEASED_NAME = String.raw`^(?!\.{1,2}$)[A-Za-z0-9._-]{1,127}$`;
-const NAME_CHARACTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789._-';
-const NAMES = ['a', '0', '-', '_', '...', NAME_CHARACTERS, 'x'.repeat(127)];
-
-const takesNames = ({ pattern = '', minLength = 0, maxLength = Number.POSITIVE_INFINITY }: Schema): boolean =>
-  NAMES.every(
-    (name) =>
-      new RegExp(String(pattern)).test(name) &&
-      name.length >= Number(minLength) &&
-      name.length <= Number(maxLength),
-  );
-
 function tighterBounds(old: Schema, now: Schema, where: string): string[] {
-  if (old['pattern'] === RELEASED_NAME && takesNames(now)) return [];
   const isTighter = (keyword: string, sign: 1 | -1): boolean => {
     const former = old[keyword];
     const later = now[keyword];

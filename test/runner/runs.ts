@@ -35,12 +35,12 @@ const NOT_ABOUT_SERVERS = real(
   'console-governance',
   'console-work',
   'declared-groups',
+  'enforce-grants',
   'example-broker',
   'gateway',
   'gateway-balancer',
   'gateway-examples',
   'grants',
-  'grants-upgrade',
   'http-brokers',
   'limits-of-groups',
   'limits-of-nodes',
@@ -49,6 +49,7 @@ const NOT_ABOUT_SERVERS = real(
   'longest-turn',
   'members',
   'metrics',
+  'move-to-tls',
   'owner-alerts',
   'package',
   'refused-requests',
@@ -60,7 +61,6 @@ const NOT_ABOUT_SERVERS = real(
   'stale-subscribers',
   'stop-automatic',
   'three-hosts',
-  'tls-upgrade',
 );
 
 /** Every file that is named above. */

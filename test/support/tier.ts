@@ -140,6 +140,13 @@ async function secure(directory: string, nodes: readonly TierNode[]): Promise<st
 }
 
 export async function startTier(options: TierOptions = {}): Promise<Tier> {
+  const { nodes, directory, token, caFile } = await stoppedTier(options);
+  await options.beforeStart?.(nodes);
+  return foundTier(nodes, { directory, token, caFile });
+}
+
+/** Writes the nodes' files, and starts no node. */
+export async function stoppedTier(options: TierOptions = {}): Promise<Tier> {
   const directory = tierDirectory();
   const scheme = options.isSecured ? 'https' : 'http';
   const members = [];
@@ -202,18 +209,15 @@ export async function startTier(options: TierOptions = {}): Promise<Tier> {
     return tierNode(place, machine, options.processOptions?.(name) ?? [], options.environment ?? {});
   });
   const caFile = options.isSecured ? await secure(directory, nodes) : null;
-  await options.beforeStart?.(nodes);
-  return foundTier(nodes, { directory, token: TEST_TOKEN, caFile });
+  return tierOf(nodes, { directory, token: TEST_TOKEN, caFile });
 }
 
 type Founded = Pick<Tier, 'directory' | 'token' | 'caFile'>;
 
 /** Starts the nodes, and waits until they have founded their tier. */
 export async function foundTier(nodes: readonly TierNode[], founded: Founded): Promise<Tier> {
-  const [first, second, third] = nodes;
-  if (first === undefined || second === undefined || third === undefined) throw new Error('three nodes');
   await Promise.all(nodes.map((node) => node.start()));
-  const tier = tierOf([first, second, third], founded);
+  const tier = tierOf(nodes, founded);
   await tier.leader();
   for (const node of nodes) {
     await eventually(
@@ -305,7 +309,9 @@ function tail(path: string): string {
   }
 }
 
-function tierOf(nodes: Tier['nodes'], founded: Founded): Tier {
+function tierOf(nodes: readonly TierNode[], founded: Founded): Tier {
+  const [first, second, third] = nodes;
+  if (first === undefined || second === undefined || third === undefined) throw new Error('three nodes');
   const { directory, token, caFile } = founded;
   const send = caFile === null ? fetch : requestPartsOf(trustOf(founded)).fetch;
   const anyRunning = (): TierNode => {
@@ -331,7 +337,7 @@ function tierOf(nodes: Tier['nodes'], founded: Founded): Tier {
   };
   return {
     ...founded,
-    nodes,
+    nodes: [first, second, third],
     urls: nodes.map(({ httpUrl }) => httpUrl),
     call,
     leader: () =>

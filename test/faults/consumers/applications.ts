@@ -36,13 +36,7 @@ export class Applications {
   ): Application {
     const logFile = join(this.#tier.directory, `application-${this.#started.length}.log`);
     const task: ApplicationTask = { ...role, nodes: this.#tier.urls, topic: TOPIC, logFile };
-    const loader = role.consumerFile === undefined ? [] : ['--import', 'tsx'];
-    const [command = '', ...words] = machine.command([
-      process.execPath,
-      ...loader,
-      PROGRAM,
-      JSON.stringify(task),
-    ]);
+    const [command = '', ...words] = machine.command([process.execPath, PROGRAM, JSON.stringify(task)]);
     const child = spawn(command, words, {
       cwd: repositoryRoot,
       stdio: ['ignore', 'inherit', 'inherit', 'ipc'],

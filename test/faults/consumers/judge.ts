@@ -26,7 +26,6 @@ function tenuresOf(handlings: readonly Handling[]): Tenure[] {
   const tenures = new Map<string, Tenure>();
   for (const handling of handlings) {
     const { member, generation, beganMs, atMs } = handling;
-    if (generation === null) continue;
     const queue = queueOf(handling);
     const key = `${queue} ${generation} ${member}`;
     const tenure = tenures.get(key) ?? { queue, member, generation, fromMs: beganMs, toMs: atMs };

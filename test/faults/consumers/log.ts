@@ -8,8 +8,6 @@ export const applicationTaskSchema = z.object({
   logFile: z.string(),
   /** One consumer for each name. None is told of another. */
   members: z.array(z.string()).readonly().default([]),
-  /** The file of another release's `Consumer`. */
-  consumerFile: z.string().optional(),
   sendsPerSecond: z.number().default(0),
 });
 
@@ -30,8 +28,7 @@ export const logLineSchema = z.discriminatedUnion('kind', [
     ...event,
     queue: z.number(),
     member: z.string(),
-    /** Consumers of 793f217 know of none. */
-    generation: z.number().nullable().default(null),
+    generation: z.number(),
     beganMs: z.number(),
     /** False where the handler gave up, because its signal was aborted. */
     isDone: z.boolean(),

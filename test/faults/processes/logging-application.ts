@@ -64,10 +64,8 @@ async function produce(): Promise<void> {
   await producer.close();
 }
 
-const release: { readonly Consumer: typeof Consumer } =
-  task.consumerFile === undefined ? { Consumer } : await import(task.consumerFile);
 for (const member of task.members) {
-  const started = new release.Consumer({
+  const started = new Consumer({
     nodes,
     idc,
     topic,

@@ -13,6 +13,7 @@ import type { AnswerOf } from '../../../src/contract/endpoints.ts';
 import { must } from '../../../src/core/primitives/assert.ts';
 import type { Producer } from '../../../src/sdk/producer.ts';
 import { buildFormer, type FormerBuild, whyNoFormer } from '../../real/former-build.ts';
+import { LAST_RELEASE } from '../../released/releases.ts';
 import { eventually } from '../../support/eventually.ts';
 import { type Ground, IDCS, isWhole, prepareGround, TWO_GROUPS } from '../../support/ground.ts';
 import { leftOutIf } from '../../support/left-out.ts';
@@ -38,7 +39,7 @@ import { startUpgradeTeam, type UpgradeTeam } from './upgrade-team.ts';
 
 longFile('rocketmq');
 
-const RELEASE = 'feeede52';
+const RELEASE = LAST_RELEASE.commit;
 const SET = SET_OF_THREE.name;
 /** Further acknowledged writes that each Redis producer has to get after each step. */
 const ENOUGH_WRITES = 10;
@@ -90,7 +91,7 @@ async function checkConfiguration(host: Host, configFile: string): Promise<void>
 
 async function upgradeNodes(ground: RocketmqGround): Promise<void> {
   const tier = polluxOf(ground);
-  await pollux(ground, 'backup', join(ground.directory, 'backup'));
+  await pollux(ground, 'tier', 'backup', join(ground.directory, 'backup'));
   for (const node of tier.nodes) {
     await checkConfiguration(ground.sites.known(node.name), node.configFile);
     await eventually(`${node.name} is connected to the other nodes`, async () => {
@@ -205,7 +206,7 @@ async function run(ground: RocketmqGround, findings: Findings): Promise<void> {
     team = await startUpgradeTeam(redis, former);
     const clients = must((await startClients(ground, 'upgrade'))[0], 'the ground has a set');
     // Applications are upgraded later than the nodes.
-    const sdk: { Producer: typeof Producer } = await import(pathToFileURL(former.producerFile).href);
+    const sdk: { Producer: typeof Producer } = await import(pathToFileURL(former.packageFile('sdk')).href);
     const load = startWriteLoad(tier.urls, sdk.Producer);
     await upgradeAll(ground, { clients, load, team }, findings).finally(load.stop);
     await expectRedisKeptAll(redis, load, findings);

@@ -5,11 +5,12 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, wr
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { whyNoFormer } from '../../real/former-build.ts';
+import { LAST_RELEASE } from '../../released/releases.ts';
 import { eventually } from '../../support/eventually.ts';
 import { polluxEntry } from '../../support/pollux-process.ts';
 import { Computer, whyNoComputers } from './computer.ts';
 import { startControlPlane } from './control-plane.ts';
-import { buildImages, FORMER_RELEASE, releaseFolders } from './images.ts';
+import { buildImages, releaseFolders } from './images.ts';
 import { Machine, startContainerd, ZONE_LABEL } from './machine.ts';
 
 /** Each zone has the key of its site in the chart's values. */
@@ -28,7 +29,7 @@ export function whyNoCluster(): string | null {
   const missing = PROGRAMS.filter((name) => spawnSync('sh', ['-c', `command -v ${name}`]).status !== 0);
   const lack = missing.length > 0 ? `it needs ${missing.join(', ')}` : null;
   const noValkey = VALKEY_SERVER === '' ? 'it needs VALKEY_SERVER' : null;
-  return whyNoComputers() ?? lack ?? noValkey ?? whyNoFormer(FORMER_RELEASE);
+  return whyNoComputers() ?? lack ?? noValkey ?? whyNoFormer(LAST_RELEASE.commit);
 }
 
 /** Each volume is a folder that all machines of one zone can mount, as a cloud's disk is. */

@@ -2,10 +2,8 @@
 import { mkdirSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { unpackFormer } from '../../real/former-build.ts';
+import { LAST_RELEASE } from '../../released/releases.ts';
 import { ImageStore, packInto, run } from '../../support/container-image.ts';
-
-/** The commit of 0.5.0. */
-export const FORMER_RELEASE = 'feeede52';
 
 export const IMAGES = {
   pause: 'localhost/pause:test',
@@ -22,7 +20,7 @@ export const releaseFolders = (directory: string) => ({
 });
 
 async function packFormer(folder: string): Promise<void> {
-  const { source, remove } = unpackFormer(FORMER_RELEASE);
+  const { source, remove } = unpackFormer(LAST_RELEASE.commit);
   await run('npm', '--prefix', source, 'run', '--silent', 'build');
   await packInto(folder, source);
   remove();

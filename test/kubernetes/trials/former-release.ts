@@ -1,4 +1,4 @@
-/** An installation with the chart and the image of 0.5.0 is upgraded, with the values that it has. */
+/** An installation with the chart and the image of the last release is upgraded, with the values that it has. */
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
 import { IMAGES } from '../cluster/images.ts';

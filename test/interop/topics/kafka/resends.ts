@@ -1,7 +1,6 @@
 /** Dead letters come back to their own consumer group, and nothing about that disturbs other members or groups. */
 import assert from 'node:assert/strict';
 import { hash } from 'node:crypto';
-import { pathToFileURL } from 'node:url';
 import { encodeLetter, originalOf } from '../../../../src/governance/brokers/kafka/client/letters.ts';
 import {
   deadLetterTopic,
@@ -10,7 +9,6 @@ import {
 } from '../../../../src/governance/brokers/kafka/client/records.ts';
 import { deadLettersLink } from '../../../../src/reports/places.ts';
 import { Consumer, type Delivery } from '../../../../src/sdk/index.ts';
-import { buildFormer } from '../../../real/former-build.ts';
 import { startBrowser } from '../../../support/browser.ts';
 import { signedInUser } from '../../../support/console-user.ts';
 import { eventually } from '../../../support/eventually.ts';
@@ -21,8 +19,6 @@ import { PLACES } from '../ground.ts';
 import { sendAsSuperUser } from './other-programs.ts';
 import { resentReadersAre } from './reader.ts';
 import { type Cases, keys, type Stage } from './stage.ts';
-
-const RELEASE_0_3_0 = 'fe927475';
 
 /**
  * A resend that fails in this way is safe to repeat, because a failure after the first write has another refusal code.
@@ -36,16 +32,15 @@ type MemberOptions = {
   readonly group?: string;
   readonly topics?: string[];
   readonly handle?: (delivery: Delivery) => unknown;
-  readonly Client?: typeof Consumer;
 };
 
 /** Unless it is given `handle`, a member fails on every message that is not resent. */
 function startMember({ topic, where }: Stage, options: MemberOptions) {
-  const { group = topic, topics = [topic], Client = Consumer } = options;
+  const { group = topic, topics = [topic] } = options;
   const handle = options.handle ?? (({ isResent }: Delivery) => assert.ok(isResent, 'fails on purpose'));
   const got: Delivery[] = [];
   const brokerProblems: string[] = [];
-  const consumer = new Client({
+  const consumer = new Consumer({
     ...where,
     topics,
     consumerGroup: group,
@@ -278,23 +273,6 @@ const besideStock =
     assert.match(await running, /^late\d0$/);
   };
 
-async function besideReleased({ java, member, lettersAre, readersAre, settle, atEnd }: Tools): Promise<void> {
-  const build = buildFormer(RELEASE_0_3_0);
-  atEnd(build.remove);
-  const sdk: { Consumer: typeof Consumer } = await import(pathToFileURL(build.packageFile('sdk')).href);
-  const released = member({ Client: sdk.Consumer });
-  await java('spread', 'early', 1);
-  await lettersAre(2);
-  await assert.rejects(settle('resend'), /nothing was sent.*0\.4\.0 or newer/);
-  const { getsCopies } = member();
-  await readersAre(1);
-  await eventually('they share the partitions', async () => (await java('assigned')) === '1,1');
-  await settle('resend');
-  const textsOf = (all: readonly Delivery[]) => all.map(({ id, body }) => `${id} ${body}`).sort();
-  assert.deepEqual(textsOf(await getsCopies(2)), textsOf(released.got));
-  assert.deepEqual(released.brokerProblems, []);
-}
-
 async function withoutRights({
   ground,
   admin,
@@ -467,7 +445,6 @@ export const RESEND_CASES: Cases = {
   unread: ['a copy that nobody reads reaches the owner', 1, withTools(unreadCopy)],
   classic: ['a stock member gets no copy, and hides none', 2, withTools(besideStock('classic'))],
   modern: ["nor does one with Kafka 4's group protocol", 2, withTools(besideStock('consumer'))],
-  released: ["a letter of 0.3.0's SDK is resent once a newer member runs", 2, withTools(besideReleased)],
   denied: ['a missing topic or ACL refuses the resend, and stops no consumer', 1, withTools(withoutRights)],
   large: [
     'a record that is too large for a letter holds no partition, and comes back whole',

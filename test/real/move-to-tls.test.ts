@@ -1,5 +1,5 @@
 /**
- * A tier of 1464884 is upgraded and moved to TLS under traffic, by the commands that its status names. Then its
+ * A tier in plain text is moved to TLS under traffic, by the commands that its status names. Then its
  * certificates are renewed, and a lost admin's token is recovered. The cases build on each other.
  */
 import assert from 'node:assert/strict';
@@ -9,7 +9,6 @@ import { appendFileSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { connect } from 'node:tls';
-import { pathToFileURL } from 'node:url';
 import { parseDocument } from 'yaml';
 import { createAuthority, issueCertificate, readAuthority } from '../../src/cli/security/authority.ts';
 import { AdminClient } from '../../src/sdk/admin-client.ts';
@@ -21,7 +20,6 @@ import { polluxEntry, runPollux } from '../support/pollux-process.ts';
 import { readBack } from '../support/read-back.ts';
 import { type TierNode, tierDirectory, trustOf } from '../support/tier.ts';
 import { startWriteLoad, type WriteLoad } from '../support/write-load.ts';
-import { buildFormer } from './former-build.ts';
 import { GROUP, UpgradedTier } from './upgraded-tier.ts';
 
 longFile('operations');
@@ -82,9 +80,8 @@ async function serialAt(node: TierNode): Promise<string | undefined> {
 }
 
 before(async () => {
-  const former = buildFormer('1464884');
-  upgraded = await UpgradedTier.start(former.entry);
-  await upgraded.startTraffic([(await import(pathToFileURL(former.producerFile).href)).Producer]);
+  upgraded = await UpgradedTier.start(polluxEntry);
+  await upgraded.startTraffic([Producer]);
 });
 
 after(async () => {
@@ -92,12 +89,7 @@ after(async () => {
   await upgraded.close();
 });
 
-test('the released configuration keeps working, and the status names the commands that close its gaps', async () => {
-  for (const node of upgraded.nodes) await upgraded.replace(node, polluxEntry);
-  await eventually(
-    'the upgrade is finished',
-    async () => (await upgraded.pollux('tier', 'upgrade', 'finish')).code === 0,
-  );
+test("the status names the commands that close the tier's security gaps", async () => {
   const { stdout } = await upgraded.pollux('status');
   for (const step of ['certificate', 'require-tokens', 'require-session-secrets'])
     assert.match(stdout, new RegExp(`pollux secure ${step} --config FILE`));
@@ -105,7 +97,7 @@ test('the released configuration keeps working, and the status names the command
   assert.match((await upgraded.pollux('tier', 'token', 'list')).stdout, / admin .* never /);
 });
 
-test('node by node the tier accepts TLS, while released clients go on in plain text', async () => {
+test('node by node the tier accepts TLS, while clients go on in plain text', async () => {
   await secure('authority', '--out', folder());
   for (const node of upgraded.nodes) {
     await secure('certificate', '--config', node.configFile, '--authority', folder());
