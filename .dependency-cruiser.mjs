@@ -28,12 +28,12 @@ const turns = '^src/platform/turns';
 const outbound = '^src/net/outbound/';
 
 const mayImport = {
-  'src/core/primitives': [],
+  'src/core/primitives': npm('@exodus/bytes'),
   'src/core/access': core('primitives'),
   'src/core/alerts': core('primitives'),
   'src/core/raft': core('primitives'),
   'src/core/streams': core('primitives'),
-  'src/core/broker-config': core('primitives'),
+  'src/core/broker-config': [...core('primitives'), ...npm('@exodus/bytes')],
   'src/core/state': [...core('primitives', 'access', 'streams', 'broker-config'), ...npm('zod')],
   'src/core/detection': [...core('primitives', 'state'), ...npm('zod')],
   'src/core/routing': core('primitives', 'streams', 'state'),
@@ -94,7 +94,7 @@ const mayImport = {
   'src/contract': [...core('primitives', 'access', 'alerts', 'streams'), ...npm('zod')],
   'src/reports': [...core('primitives'), '^src/contract/'],
   'src/net/inbound': [...core('primitives', 'access', 'routing'), node],
-  'src/net/outbound': [node],
+  'src/net/outbound': [...core('primitives'), ...npm('undici'), node],
   'src/governance/brokers': [
     inbound,
     ...edge,
@@ -124,7 +124,7 @@ const mayImport = {
     ...npm('@duckdb', '@aws-sdk', 'p-limit', 'zod'),
     node,
   ],
-  'src/yaml': [...core('primitives'), ...npm('yaml', 'zod')],
+  'src/yaml': [...core('primitives'), ...npm('fastest-levenshtein', 'yaml', 'zod')],
   'src/backup': [
     ...core('primitives', 'state', 'node'),
     '^src/core/raft/(types|quorum)',
@@ -170,7 +170,7 @@ const mayImport = {
     inbound,
     ...edge,
     '^src/core/raft/types',
-    ...npm('classic-level', 'pino', 'prom-client', 'zod'),
+    ...npm('classic-level', 'crc-32', 'pino', 'prom-client', 'zod'),
     node,
   ],
   // The npm package `node` stands for the types of Node, which the declarations refer to.

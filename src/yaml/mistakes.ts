@@ -1,4 +1,5 @@
 /** Validates the content of a YAML file, and words each mistake for the person who wrote it. */
+import { distance as editDistance } from 'fastest-levenshtein';
 import { z } from 'zod';
 import { counted } from '../core/primitives/figure-text.ts';
 import type { SettingPath } from './settings-text.ts';
@@ -37,20 +38,6 @@ function issueText(issue: z.core.$ZodRawIssue): string | undefined {
   return issue.code === 'invalid_type'
     ? `has to be ${EXPECTED[issue.expected] ?? issue.expected}`
     : undefined;
-}
-
-/** The Levenshtein distance. */
-function editDistance(one: string, other: string): number {
-  let row = Array.from({ length: other.length + 1 }, (_, at) => at);
-  for (const letter of one) {
-    const next = [(row[0] ?? 0) + 1];
-    for (let at = 0; at < other.length; at += 1) {
-      const replaced = (row[at] ?? 0) + (letter === other[at] ? 0 : 1);
-      next.push(Math.min(replaced, (row[at + 1] ?? 0) + 1, (next[at] ?? 0) + 1));
-    }
-    row = next;
-  }
-  return row.at(-1) ?? 0;
 }
 
 const MOST_TYPOS = 2;

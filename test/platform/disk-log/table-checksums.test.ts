@@ -3,7 +3,7 @@ import { readdirSync, readFileSync, truncateSync, writeFileSync } from 'node:fs'
 import { basename, join } from 'node:path';
 import { after, afterEach, before, beforeEach, describe, it } from 'node:test';
 import { ClassicLevel } from 'classic-level';
-import { crc32c, liveTables, tableFault } from '../../../src/platform/disk-log/table-checksums.ts';
+import { liveTables, tableFault } from '../../../src/platform/disk-log/table-checksums.ts';
 import { type TemporaryDirectory, temporaryDirectory } from '../temporary-directory.ts';
 
 describe('table checksums', () => {
@@ -101,14 +101,5 @@ describe('live tables', () => {
       truncateSync(join(directory.path, manifest), keep);
       assert.deepEqual(live(), []);
     }
-  });
-});
-
-describe('crc32c', () => {
-  it('is the sum of Castagnoli, over any part of the bytes', () => {
-    const bytes = Buffer.from('123456789');
-    assert.equal(crc32c(bytes, 0, bytes.length), 0xe3069283);
-    assert.equal(crc32c(Buffer.from('..123456789.'), 2, 11), 0xe3069283);
-    assert.equal(crc32c(bytes, 0, 0), 0);
   });
 });
