@@ -3,6 +3,7 @@
  * depends on the runtime, so rules of the replicated state use only the functions that take no zone.
  */
 import { must } from './assert.ts';
+import { BoundedMap } from './bounded-map.ts';
 
 export const WEEKDAYS = ['mon', 'tue', 'wed', 'thu', 'fri', 'sat', 'sun'] as const;
 export type Weekday = (typeof WEEKDAYS)[number];
@@ -55,7 +56,7 @@ export const parseTime = (text: string): number => Number(text.slice(0, 2)) * 60
 export const timeText = (minute: number): string =>
   `${twoDigits(Math.floor(minute / 60))}:${twoDigits(minute % 60)}`;
 
-const FORMATS = new Map<string, Intl.DateTimeFormat>();
+const FORMATS = new BoundedMap<string, Intl.DateTimeFormat>(ZONES_KEPT);
 
 function formatOf(timeZone: string): Intl.DateTimeFormat {
   const known = FORMATS.get(timeZone);
@@ -70,7 +71,6 @@ function formatOf(timeZone: string): Intl.DateTimeFormat {
     minute: 'numeric',
     second: 'numeric',
   });
-  if (FORMATS.size >= ZONES_KEPT) FORMATS.clear();
   FORMATS.set(timeZone, format);
   return format;
 }

@@ -7,6 +7,7 @@
 import { connect, isIP, type LookupFunction, type Socket } from 'node:net';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type ConnectionOptions, connect as connectTls } from 'node:tls';
+import { BoundedMap } from '../../core/primitives/bounded-map.ts';
 import { LOOKUPS_AT_ONCE, type LookUp, lookupsInTurn } from './lookups.ts';
 
 /** The most host names that are cached. Beyond this, the least recently used name is evicted. */
@@ -54,7 +55,7 @@ export class OutOfRangeError extends Error {}
 export class Resolver {
   readonly #lookUp: LookUp;
   readonly #nowMs: () => number;
-  readonly #entries = new Map<string, Entry>();
+  readonly #entries = new BoundedMap<string, Entry>(NAMES_KEPT);
   readonly #unresolved = new WeakMap<Socket, string>();
   #underWay = 0;
 
@@ -136,10 +137,7 @@ export class Resolver {
       lookup: null,
       standbys: [],
     };
-    this.#entries.delete(name);
     this.#entries.set(name, entry);
-    const [oldest] = this.#entries.keys();
-    if (this.#entries.size > NAMES_KEPT && oldest !== undefined) this.#entries.delete(oldest);
     return entry;
   }
 

@@ -1,5 +1,7 @@
 /** Makes the waiting calls of webhooks: in order for each receiver, within its rate limit, and with retries. */
+
 import { isNamed } from '../../../core/alerts/board.ts';
+import { pauseMs } from '../../../core/primitives/instant.ts';
 import { sortedBy } from '../../../core/primitives/lists.ts';
 import { PAGE_TIMES } from '../../../core/primitives/paging-times.ts';
 import type { Application } from '../../../core/state/applications/application.ts';
@@ -224,7 +226,7 @@ export class Deliveries {
       key === OPERATORS ? WEBHOOK_LIMITS.operatorsRetryMs : WEBHOOK_LIMITS.longestRetryMs;
     const before = this.#failures.get(key);
     const { count = 0, sinceMs = this.#nowMs() } = before ?? {};
-    const backoffMs = Math.min(longestRetryMs, firstRetryMs * 2 ** count);
+    const backoffMs = pauseMs({ first: firstRetryMs, longest: longestRetryMs }, count + 1);
     const retryAtMs = this.#nowMs() + Math.max(backoffMs, Math.min(retryAfterMs, longestRetryAfterMs));
     this.#failures.set(key, { webhook, reason, count: count + 1, sinceMs, retryAtMs, isUnanswered });
     if (reason !== before?.reason)
