@@ -31,7 +31,6 @@ function holderAt({ address, certificate }: GatewayAddress): Holder {
     try {
       const response = await fetch(url, {
         method: 'POST',
-        redirect: 'manual',
         body: JSON.stringify(settlement),
         signal: AbortSignal.timeout(LIMITS.timeoutMs),
       });

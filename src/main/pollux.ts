@@ -106,6 +106,6 @@ function exitWhenOutputIsWritten(): void {
   process.stdout.write('', () => process.stderr.write('', () => setImmediate(() => process.exit())));
 }
 
-// A command that asks several nodes at once leaves its requests to unreachable nodes pending, and `fetch` cannot cancel
-// a connection attempt. The timer fires only if something like that keeps the process alive.
+// A command that asks several nodes at once leaves its requests to unreachable nodes pending. The timer fires only if
+// something like that keeps the process alive.
 if (!isService) setTimeout(exitWhenOutputIsWritten, EXIT_AFTER_MS).unref();

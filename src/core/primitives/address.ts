@@ -18,4 +18,4 @@ const BLOCKED_PORTS: ReadonlySet<number> = new Set([
 export const isBlockedPort = (port: number): boolean => BLOCKED_PORTS.has(port);
 
 export const blockedPortMessage = (port: number): string =>
-  `browsers, the SDK and the command line cannot connect to port ${port}, which the Fetch standard blocks; give the node another one, such as 7400`;
+  `browsers and Node's fetch cannot connect to port ${port}, which the Fetch standard blocks; give the node another one, such as 7400`;

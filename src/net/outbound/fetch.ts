@@ -1,10 +1,11 @@
 /**
- * Node's `fetch` accepts neither a custom DNS resolver nor a certificate authority. So requests to a host name, and all
- * with TLS, go through `node:http`, on sockets that pollux's resolver opens.
+ * The requests of the SDK, the command line and the gateway to the nodes. Node's `fetch` accepts neither a custom DNS
+ * resolver nor a certificate authority, so they go through `node:http`, on sockets that pollux's resolver opens. The
+ * package undici would add 1.1 MB to each entry of the client package, and 100 ms to each command.
  */
 
 import { Agent, type ClientRequestArgs, type IncomingMessage, request } from 'node:http';
-import { isIP, type Socket } from 'node:net';
+import type { Socket } from 'node:net';
 import { type ConnectionOptions, createSecureContext } from 'node:tls';
 import type { Resolver } from './resolver.ts';
 import { type TlsFailure, tlsFailureOf } from './tls-failures.ts';
@@ -95,8 +96,8 @@ function send(
 
 /**
  * Returns a replacement for `fetch` that resolves host names with `resolver`. It supports only what pollux needs: a
- * request has a method, headers, a signal and a text body, and a response has a status and a body. With
- * `isBackground`, a pending request does not keep the process alive; Node's `fetch` has no such option.
+ * request has a method, headers, a signal and a text body, and a response has a status and a body. It follows no
+ * redirect. With `isBackground`, a pending request does not keep the process alive.
  */
 export function fetchThrough(
   resolver: Resolver,
@@ -105,22 +106,20 @@ export function fetchThrough(
     tls = {},
   }: { readonly isBackground?: boolean; readonly tls?: ConnectionOptions | undefined } = {},
 ): typeof fetch {
-  const agents = new Map<string, Agent>(
-    (['http:', 'https:'] as const).map((protocol) => [protocol, new ResolvingAgent(resolver, protocol, tls)]),
-  );
+  const plain = new ResolvingAgent(resolver, 'http:', tls);
+  const secure = new ResolvingAgent(resolver, 'https:', tls);
   return async (input, init = {}) => {
     const url = new URL(String(input));
-    const agent = agents.get(url.protocol);
-    const isAddress = isIP(url.hostname) !== 0 || url.hostname.startsWith('[');
-    if (agent === undefined || (isAddress && !isBackground && url.protocol === 'http:'))
-      return fetch(url, init);
+    const agent = url.protocol === 'https:' ? secure : plain;
     const answer = await send(resolver, agent, url, { ...init, isBackground });
     const status = answer.statusCode ?? 0;
-    if (!WITHOUT_BODY.includes(status) && (init.redirect === 'manual' || !REDIRECTS.includes(status)))
+    if (!WITHOUT_BODY.includes(status) && !REDIRECTS.includes(status))
       return new Response(answer, { status });
     answer.resume();
-    // A redirect can only come from a proxy, which has not forwarded the request. So repeat the request with Node's
-    // `fetch`, which knows which headers may follow a redirect.
-    return REDIRECTS.includes(status) ? fetch(url, init) : new Response(null, { status });
+    if (WITHOUT_BODY.includes(status)) return new Response(null, { status });
+    // A redirect can only come from a proxy, which has not forwarded the request.
+    throw new NeverSentError(
+      `it answers with a redirect (status ${status}); use the URL that it redirects to`,
+    );
   };
 }

@@ -1,5 +1,4 @@
 /** Calls the command port of one Alibaba Sentinel client (`sentinel-transport-simple-http`), as its dashboard does. */
-import { request } from 'node:http';
 import { z } from 'zod';
 import { splitAddress } from '../../../core/primitives/address.ts';
 import { abridgedName } from '../../../core/primitives/bounded-text.ts';
@@ -102,33 +101,24 @@ export class CommandPort {
     return refused('brokerUnreachable', `${this.#host.address} ${what}.`);
   }
 
-  #call(path: string, form?: string): Promise<Result<string>> {
-    const { host, port } = splitAddress(this.#host.address);
-    if (!this.#isAllowed(host))
-      return Promise.resolve(this.#failed("is not in this node's governance.services.allowedRanges"));
-    const post = form && {
-      method: 'POST',
-      headers: { 'content-type': 'application/x-www-form-urlencoded', 'content-length': form.length },
-    };
-    return new Promise((resolve) => {
-      const options = {
-        host,
-        port,
-        path,
-        agent: false,
+  async #call(path: string, form?: string): Promise<Result<string>> {
+    const { address } = this.#host;
+    if (!this.#isAllowed(splitAddress(address).host))
+      return this.#failed("is not in this node's governance.services.allowedRanges");
+    const { exchange } = await import('../../../net/outbound/exchange.ts');
+    try {
+      const { status, body, isComplete } = await exchange({
+        method: form === undefined ? 'GET' : 'POST',
+        url: new URL(`http://${address}${path}`),
+        headers: form === undefined ? {} : { 'content-type': 'application/x-www-form-urlencoded' },
+        body: form ?? null,
+        proxy: null,
+        mostBytes: SERVICE_LIMITS.answerBytes,
         signal: AbortSignal.timeout(SERVICE_LIMITS.callTimeoutMs),
-        ...post,
-      };
-      const call = request(options, (response) => {
-        let text = '';
-        response.setEncoding('utf8').on('data', (part: string) => {
-          text += part;
-          if (text.length > SERVICE_LIMITS.answerBytes) call.destroy();
-        });
-        response.on('end', () => resolve(response.statusCode === 200 ? accepted(text) : this.#failed()));
-        response.on('error', () => resolve(this.#failed()));
       });
-      call.on('error', () => resolve(this.#failed())).end(form);
-    });
+      return status === 200 && isComplete ? accepted(body) : this.#failed();
+    } catch {
+      return this.#failed();
+    }
   }
 }
