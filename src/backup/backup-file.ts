@@ -72,15 +72,11 @@ export async function* backupChunks(
 
 const unusable = (why: string): ReturnType<typeof refused> => refused('invalidRequest', why);
 
-function whyNoBackup(head: Buffer): string {
-  if (head.length === 0) return 'it is empty';
-  if (head[0] === 0x1f && head[1] === 0x8b) return 'it is compressed; run gunzip on it first';
-  const text = head.toString('latin1').replaceAll('\0', '');
-  if (text.includes(FIRST_LINE.trimEnd()))
-    return 'it was saved as text, which changed its line ends, spaces or encoding; copy the original byte for byte';
-  return text.startsWith(NAME)
+function whyNoBackup(head: string): string {
+  if (head === '') return 'it is empty';
+  return new RegExp(`^${NAME}\\d+\n`).test(head)
     ? 'it has the format of a later release; restore it with that release'
-    : 'it is no backup of pollux; `pollux tier backup FILE` makes one';
+    : 'it is no backup of pollux; use the file that `pollux tier backup FILE` made, byte for byte, and not compressed or saved as text';
 }
 
 /** Checks a backup chunk by chunk, and keeps only its first and last bytes in memory. */
@@ -102,7 +98,7 @@ class Verifier {
   /** Throws an error that names what is wrong. */
   finish(): StoredBackup {
     const head = this.#head.toString();
-    if (!head.startsWith(FIRST_LINE)) throw new Error(whyNoBackup(this.#head));
+    if (!head.startsWith(FIRST_LINE)) throw new Error(whyNoBackup(head));
     const tail = this.#tail.toString();
     if (!/^sha256 [0-9a-f]{64}\n$/.test(tail))
       throw new Error('it does not end with its checksum: it was cut short, or something was appended');

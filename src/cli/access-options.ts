@@ -4,7 +4,7 @@ import type { Command } from 'commander';
 import type { AccessRequest } from '../contract/group-access.ts';
 import { inlineWords } from '../core/primitives/inline-words.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
-import { UNDECODED } from '../core/primitives/saved-text.ts';
+import { flawOfPem, UNDECODED, UNDECODED_BYTES } from '../core/primitives/saved-text.ts';
 import { flawOfPassword } from '../core/primitives/secret-strength.ts';
 import { usage } from './connection.ts';
 import { readPasswordFile, readSecretFile } from './password-source.ts';
@@ -78,6 +78,8 @@ export async function readLogin({
 async function readPem(option: string, file: string | undefined): Promise<string | undefined> {
   if (file === undefined) return undefined;
   const text = await readSecretFile(file, { option, what: 'a PEM file', mostBytes: LIMITS.pemCharacters });
+  const flaw = flawOfPem(text);
+  if (flaw !== null) throw usage(`${option}: the file ${flaw}`);
   if (!text.includes('-----BEGIN ')) throw usage(`${option}: the file is not PEM`);
   return text;
 }
@@ -125,10 +127,11 @@ export async function readSentinelLogins(file: string): Promise<ReadonlyMap<stri
       throw usage(
         `${option}: line ${index + 1} is not 'sentinel auth-pass MASTER PASSWORD' or 'sentinel auth-user MASTER USER'`,
       );
-    const flaw = value.includes(UNDECODED) ? 'is not UTF-8' : flawOfPassword(value);
+    const flaw = UNDECODED.test(value) ? `has ${UNDECODED_BYTES}` : flawOfPassword(value);
     if (flaw !== null) throw usage(`${option}: the value in line ${index + 1} ${flaw}`);
     (setting.toLowerCase() === 'auth-user' ? users : passwords).set(master, value);
   }
+  if (passwords.size === 0 && text.includes('\0')) throw usage(`${option}: the file has ${UNDECODED_BYTES}`);
   if (passwords.size === 0)
     throw usage(`${option}: the file has no line 'sentinel auth-pass MASTER PASSWORD'`);
   return new Map(

@@ -1,7 +1,7 @@
 /** Reads `--brokers-file`, which has the SDK's logins for the gateway and the archive. */
 import { readFileSync } from 'node:fs';
 import { z } from 'zod';
-import { decodeText } from '../core/primitives/saved-text.ts';
+import { decodeText, UNDECODED, UNDECODED_BYTES } from '../core/primitives/saved-text.ts';
 
 const passed = z.record(z.string(), z.unknown()).exactOptional();
 const brokersSchema = z.strictObject({
@@ -21,6 +21,7 @@ export function checked<Value>(what: string, schema: z.ZodType<Value>, input: un
 
 export function readBrokersFile(file: string): z.output<typeof brokersSchema> {
   const text = decodeText(readFileSync(file));
+  if (UNDECODED.test(text)) throw new Error(`${file} has ${UNDECODED_BYTES}`);
   let json: unknown;
   try {
     json = JSON.parse(text);

@@ -6,7 +6,7 @@
 import { readFileSync } from 'node:fs';
 import { CommanderError } from 'commander';
 import { messageOf } from '../core/primitives/error-message.ts';
-import { decodeText } from '../core/primitives/saved-text.ts';
+import { decodePem, decodeText, UNDECODED, UNDECODED_BYTES } from '../core/primitives/saved-text.ts';
 import { checkedContext } from '../net/outbound/certificates.ts';
 import { fetchThrough } from '../net/outbound/fetch.ts';
 import { resolver } from '../net/outbound/resolver.ts';
@@ -50,7 +50,7 @@ function fetchOf(io: CliIo, option: string | undefined): typeof fetch {
   const file = option ?? io.env['POLLUX_CA_FILE'];
   if (file === undefined || file === '') return io.fetch;
   try {
-    const secureContext = checkedContext({ ca: decodeText(readFileSync(file)) });
+    const secureContext = checkedContext({ ca: decodePem(readFileSync(file)) });
     return fetchThrough(resolver, { tls: { secureContext } });
   } catch (error) {
     throw usage(`${source}: cannot use ${file}: ${messageOf(error)}`);
@@ -80,6 +80,7 @@ export function tokenInFile(file: string, source: string): string {
   } catch (error) {
     throw usage(`${source}: cannot read ${file}: ${error instanceof Error ? error.message : String(error)}`);
   }
+  if (UNDECODED.test(text)) throw usage(`${source}: ${file} has ${UNDECODED_BYTES}`);
   return tokenOfText(text, `${source}: ${file}`);
 }
 

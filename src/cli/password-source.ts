@@ -3,7 +3,7 @@
  * option takes a password itself. No message repeats an option's value either: it may be a password by mistake.
  */
 import { createReadStream } from 'node:fs';
-import { decodeText, UNDECODED } from '../core/primitives/saved-text.ts';
+import { decodeText, UNDECODED, UNDECODED_BYTES } from '../core/primitives/saved-text.ts';
 import { flawOfPassword } from '../core/primitives/secret-strength.ts';
 import { usage } from './connection.ts';
 import type { CliIo } from './terminal.ts';
@@ -56,8 +56,7 @@ export async function readPasswordFile(
   subject = `${option}: the password`,
 ): Promise<string> {
   const text = await readSecretFile(file, { option, what: 'a password', mostBytes: LONGEST_PASSWORD_BYTES });
-  if (text.includes(UNDECODED))
-    throw usage(`${option}: the encoding of the password is unknown; save it as UTF-8`);
+  if (UNDECODED.test(text)) throw usage(`${option}: the password has ${UNDECODED_BYTES}`);
   return checked(text, subject);
 }
 

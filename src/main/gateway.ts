@@ -11,7 +11,7 @@ import { EXIT } from '../cli/outcome.ts';
 import { addressSchema, nameSchema } from '../contract/scalars.ts';
 import { auditLogOf } from '../core/access/audit.ts';
 import { splitAddress } from '../core/primitives/address.ts';
-import { decodeText } from '../core/primitives/saved-text.ts';
+import { decodePem } from '../core/primitives/saved-text.ts';
 import type { BrokerLogins } from '../gateway/broker-logins.ts';
 import type { ClientOptions } from '../gateway/clients.ts';
 import { Gateway } from '../gateway/server.ts';
@@ -38,7 +38,7 @@ type Options = {
 /** Each kind of failure of the SDK is logged at most once in this time. */
 const QUIET_MS = 10_000;
 
-const textOf = (file: string): string => decodeText(readFileSync(file));
+const textOf = (file: string): string => decodePem(readFileSync(file), file);
 const messageOf = (error: unknown): string => (error instanceof Error ? error.message : String(error));
 
 /** Throws for a file that is wrong at the start. One that goes wrong later, as while it is written, leaves the last logins in use. */

@@ -3,7 +3,7 @@
  * appear in no message.
  */
 import { closeSync, constants, fstatSync, openSync, readSync } from 'node:fs';
-import { decodeKey, decodePassword } from '../core/primitives/saved-text.ts';
+import { decodeKey, decodePassword, UNDECODED_BYTES } from '../core/primitives/saved-text.ts';
 
 /** A longer file cannot be meant as a secret. */
 const LONGEST_BYTES = 4_096;
@@ -57,7 +57,9 @@ function readSecretFile(path: string, kind: SecretKind): SecretReading {
     }
     const isOpen = (status.mode & OTHERS_MAY_READ) !== 0;
     const warning = isOpen ? `everybody on this machine may read ${path}: run chmod 600 ${path}` : null;
-    const { secret, flaw } = (kind === 'key' ? decodeKey : decodePassword)(bytes.subarray(0, length));
+    const decoded = (kind === 'key' ? decodeKey : decodePassword)(bytes.subarray(0, length));
+    if (decoded === null) return { ok: false, message: `the file ${path} has ${UNDECODED_BYTES}` };
+    const { secret, flaw } = decoded;
     const reading = usable(secret, `the file ${path}`, warning);
     return reading.ok && flaw !== null ? { ...reading, flaw: `the file ${path} ${flaw}` } : reading;
   } catch (error) {

@@ -13,7 +13,7 @@ import { splitAddress } from '../core/primitives/address.ts';
 import { assert } from '../core/primitives/assert.ts';
 import { DEFAULT_CLUSTER } from '../core/primitives/command-line.ts';
 import { accepted, type Refusal, type Result, refused } from '../core/primitives/refusal.ts';
-import { decodeText } from '../core/primitives/saved-text.ts';
+import { decodeText, UNDECODED, UNDECODED_BYTES } from '../core/primitives/saved-text.ts';
 import { resolver } from '../net/outbound/resolver.ts';
 import { backoffMs, pause, SDK_LIMITS } from './limits.ts';
 import { type NodeAccess, type NodeQuestion, requestPartsOf } from './node-http.ts';
@@ -45,6 +45,8 @@ export function ownIdc(sources: IdcSources): Result<string | null> {
     // Most machines have no such file.
     return accepted(null);
   }
+  if (UNDECODED.test(text))
+    return refused('invalidRequest', `The file ${file} has ${UNDECODED_BYTES}.`, { field: 'idc' });
   return text === '' ? accepted(null) : checked(text, `the file ${file}`);
 }
 

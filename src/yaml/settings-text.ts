@@ -15,7 +15,7 @@ import {
 } from 'yaml';
 import { messageOf } from '../core/primitives/error-message.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
-import { UNDECODED } from '../core/primitives/saved-text.ts';
+import { UNDECODED, UNDECODED_BYTES } from '../core/primitives/saved-text.ts';
 
 export type SettingPath = readonly PropertyKey[];
 
@@ -49,7 +49,6 @@ const LOOKALIKES: readonly SuspectPattern[] = [
     'a non-breaking or invisible space; type a plain one',
   ],
   [/^[\u2018\u201c\u201e]/, 'typographic quotes; type plain ones'],
-  [new RegExp(`[${UNDECODED}\0]`), 'bytes of an unknown encoding; save the file as UTF-8'],
 ];
 
 const offsetOf = (node: unknown): number | undefined => (isNode(node) ? node.range?.[0] : undefined);
@@ -59,6 +58,8 @@ type KeyIndex = Map<YAMLMap, ReadonlyMap<unknown, Pair>>;
 
 type Survey = {
   readonly flaws: Flaw[];
+  /** The keys and values with undecodable bytes. These come first, because a wrong encoding causes other flaws too. */
+  readonly undecoded: Flaw[];
   /** The offsets of unquoted texts that a `#` ends. */
   readonly cutTexts: number[];
   readonly keys: KeyIndex;
@@ -88,7 +89,7 @@ function indexKeys(map: YAMLMap, note: (node: unknown, why: string) => void): Re
 
 /** Visits every node once, in the order of the file. */
 function surveyOf(document: Document, text: string, suspects: readonly SuspectPattern[]): Survey {
-  const survey: Survey = { flaws: [], cutTexts: [], keys: new Map() };
+  const survey: Survey = { flaws: [], undecoded: [], cutTexts: [], keys: new Map() };
   const anchors = new Set<string>();
   let aliases = 0;
   const note = (node: unknown, why: string): void => {
@@ -103,6 +104,8 @@ function surveyOf(document: Document, text: string, suspects: readonly SuspectPa
     },
     Scalar: (_key, scalar) => {
       if (scalar.anchor !== undefined) anchors.add(scalar.anchor);
+      if (UNDECODED.test(String(scalar.value)))
+        survey.undecoded.push({ offset: offsetOf(scalar) ?? 0, why: `it has ${UNDECODED_BYTES}` });
       const found =
         LOOKALIKES.find(([pattern]) => pattern.test(String(scalar.value))) ??
         suspects.find(([pattern]) => scalar.type === 'PLAIN' && pattern.test(scalar.source ?? ''));
@@ -149,10 +152,11 @@ function parse(text: string, subject: string, suspects: readonly SuspectPattern[
     logLevel: 'error',
     uniqueKeys: false,
   });
-  const { flaws, cutTexts, keys } = surveyOf(document, text, suspects);
-  const [flaw] = [...flaws, ...syntaxFlaws(document.errors, text, subject)].sort(
+  const { flaws, undecoded, cutTexts, keys } = surveyOf(document, text, suspects);
+  const [earliest] = [...flaws, ...syntaxFlaws(document.errors, text, subject)].sort(
     (one, other) => one.offset - other.offset,
   );
+  const flaw = undecoded[0] ?? earliest;
   if (flaw !== undefined) {
     const { line, col } = lineCounter.linePos(flaw.offset);
     return refused('invalidRequest', `line ${line}, column ${col}: ${flaw.why}`);

@@ -5,7 +5,6 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { test } from 'node:test';
-import { gzipSync } from 'node:zlib';
 import { backupChunks, parseBackup, storeBackup } from '../../src/backup/backup-file.ts';
 import { contentOf } from '../core/state/ledger.ts';
 import { fakeNode } from '../http/fake-node.ts';
@@ -35,9 +34,7 @@ test('a file that is not as it was written is refused with the cause', async () 
     [text.replace('"stale":false', '"stale":true'), /checksum does not match/],
     [text.replace('idc-b', 'idc-c'), /checksum does not match/],
     [text.replace('backup 1', 'backup 2'), /later release/],
-    [text.replaceAll('\n', '\r\n'), /saved as text/],
-    [Buffer.from(`\ufeff${text}`, 'utf16le'), /saved as text/],
-    [gzipSync(text), /gunzip/],
+    [text.replaceAll('\n', '\r\n'), /no backup.*byte for byte/],
   ] as const) {
     const read = await parseBackup(Readable.from([Buffer.from(content)]));
     assert.match(read.ok ? 'accepted' : read.refusal.message, cause);

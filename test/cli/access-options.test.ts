@@ -42,6 +42,13 @@ test('a mistake names its line, and never the password', async () => {
   await assert.rejects(readSentinelLogins(fileWith('requirepass secret')), /has no line 'sentinel auth-pass/);
 });
 
+test("a Sentinel's file in another encoding gets the advice to save it as UTF-8", async () => {
+  for (const encoding of ['latin1', 'utf16le'] as const) {
+    const file = fileWith(Buffer.from(SENTINEL_FILE.join('\n'), encoding));
+    await assert.rejects(readSentinelLogins(file), /save the file as UTF-8/);
+  }
+});
+
 test('options that contradict each other are refused', async () => {
   await assert.rejects(readAccess({ adminUser: 'admin' }), /together/);
   await assert.rejects(readAccess({ tls: false, tlsServerName: 'redis' }), /--no-tls excludes/);

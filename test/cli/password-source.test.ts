@@ -16,14 +16,7 @@ async function fromFile(content: string | Buffer): Promise<string> {
 
 test('a password is the same however an editor has saved it', async () => {
   const utf16 = () => Buffer.from(`\ufeff${PASSWORD}\r\n`, 'utf16le');
-  for (const content of [
-    PASSWORD,
-    `\n${PASSWORD} \n\n`,
-    `\ufeff${PASSWORD}\r\n`,
-    utf16(),
-    utf16().swap16(),
-    utf16().subarray(2),
-  ])
+  for (const content of [PASSWORD, `\n${PASSWORD} \n\n`, `\ufeff${PASSWORD}\r\n`, utf16(), utf16().swap16()])
     assert.equal(await fromFile(content), PASSWORD);
   assert.equal(await readPassword({ fromEnv: 'NEW' }, { NEW: PASSWORD }), PASSWORD);
 });
@@ -32,7 +25,8 @@ test('what may be another password than was meant is refused, and never repeated
   const refusals: readonly [() => Promise<string>, RegExp][] = [
     [() => fromFile('\n'), /is empty/],
     [() => fromFile(`# new\n${PASSWORD}`), /more than one line/],
-    [() => fromFile(Buffer.from(PASSWORD, 'latin1')), /save it as UTF-8/],
+    [() => fromFile(Buffer.from(PASSWORD, 'latin1')), /save the file as UTF-8/],
+    [() => fromFile(Buffer.from('secret', 'utf16le')), /save the file as UTF-8/],
     [() => fromFile('secret\u0007s'), /control character/],
     [() => fromFile(`${PASSWORD}\u200b`), /invisible/],
     [() => fromFile(PASSWORD.repeat(100)), /longer than 1024 bytes/],

@@ -200,6 +200,16 @@ test('UTF-16, and a comment in another encoding, change nothing', () => {
   }
 });
 
+test('UTF-16 without a byte order mark gets the advice to save the file as UTF-8, however it begins', () => {
+  const path = join(directory, 'unmarked.yaml');
+  for (const text of [stringify(sound), `# a node\n${stringify(sound)}`, JSON.stringify(sound), '[a]: {b']) {
+    for (const bytes of [Buffer.from(text, 'utf16le'), Buffer.from(text, 'utf16le').swap16()]) {
+      writeFileSync(path, bytes);
+      assert.throws(() => readConfiguration(path), /save the file as UTF-8/);
+    }
+  }
+});
+
 test("a login proxy's default headers stay in force, with a warning until both are named", () => {
   const proxy = { ranges: ['10.1.0.9'], roles: [{ group: 'cn=sre,ou=staff', role: 'operator' }] };
   const configured = (headers: object) => read({ access: { loginProxy: { ...proxy, ...headers } } });

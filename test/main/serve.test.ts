@@ -107,6 +107,12 @@ test('slips stop a new node, and are warnings for one that has run', async () =>
   }
 });
 
+test('a token with undecodable bytes also stops a node that has run', async () => {
+  writeFileSync(join(directory, 'unmarked'), 'an-operator-token-of-a-check-0123456789', 'utf16le');
+  const change = { operatorToken: { file: 'unmarked' }, ...VETERAN };
+  await assert.rejects(check(change), /operatorToken: .*save the file as UTF-8/);
+});
+
 test('certificates and keys are judged', async () => {
   const own = selfSignedPem();
   writeFileSync(join(directory, 'own.pem'), `\ufeff${own}`, 'utf16le');

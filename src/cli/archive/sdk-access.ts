@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import type { SdkAccess } from '../../archive/sdk-access.ts';
 import { messageOf } from '../../core/primitives/error-message.ts';
-import { decodeText } from '../../core/primitives/saved-text.ts';
+import { decodePem } from '../../core/primitives/saved-text.ts';
 import { withRenewedCertificates } from '../../net/outbound/certificates.ts';
 import { readBrokersFile } from '../brokers-file.ts';
 import { usage } from '../connection.ts';
@@ -21,7 +21,7 @@ export function sdkAccessOf(
   const note = (_fields: unknown, message: string): void => progress.note(message);
   try {
     const nodeTls = caFile
-      ? withRenewedCertificates({}, () => ({ ca: decodeText(readFileSync(caFile)) }), {
+      ? withRenewedCertificates({}, () => ({ ca: decodePem(readFileSync(caFile), caFile) }), {
           info: note,
           warn: note,
         })

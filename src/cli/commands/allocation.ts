@@ -8,7 +8,7 @@ import { STOCK_STRATEGIES, TOPIC_NEAR_RULES } from '../../contract/choices.ts';
 import type { RocketmqTopicAnswer } from '../../contract/rocketmq-topics.ts';
 import type { StreamPlanAnswer } from '../../contract/sessions.ts';
 import { counted, runsText } from '../../core/primitives/figure-text.ts';
-import { decodeText } from '../../core/primitives/saved-text.ts';
+import { decodeText, UNDECODED, UNDECODED_BYTES } from '../../core/primitives/saved-text.ts';
 import { isRefusedWith, orFail } from '../ask.ts';
 import { collect, readMember } from '../option-values.ts';
 import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
@@ -97,10 +97,10 @@ function readConsumers(text: string): readonly ListedConsumer[] {
       `'${text}' is no list of ${FORM}, and no file: ${error instanceof Error ? error.message : String(error)}.`,
     );
   }
-  return lines
-    .map((line) => line.trim())
-    .filter((line) => line !== '' && !line.startsWith('#'))
-    .map(readConsumer);
+  const entries = lines.map((line) => line.trim()).filter((line) => line !== '' && !line.startsWith('#'));
+  if (entries.some((entry) => UNDECODED.test(entry)))
+    throw new InvalidArgumentError(`${text} has ${UNDECODED_BYTES}.`);
+  return entries.map(readConsumer);
 }
 
 const NEARBY = 'MACHINE_ROOM_NEARBY';

@@ -6,7 +6,7 @@ import { readFileSync, writeFileSync } from 'node:fs';
 import { isIP } from 'node:net';
 import { join } from 'node:path';
 import * as x509 from '@peculiar/x509';
-import { decodeText } from '../../core/primitives/saved-text.ts';
+import { decodePem } from '../../core/primitives/saved-text.ts';
 import { AUTHORITY_DAYS, AUTHORITY_FILES, CERTIFICATE_DAYS, DAY_MS } from './files.ts';
 
 /** A certificate and its private key, both in PEM format. */
@@ -54,7 +54,7 @@ export async function createAuthority(folder: string): Promise<KeyPair> {
 
 /** Throws, with the reason, if the folder holds no authority that this file can sign with. */
 export function readAuthority(folder: string): KeyPair {
-  const read = (file: string): string => decodeText(readFileSync(join(folder, file)));
+  const read = (file: string): string => decodePem(readFileSync(join(folder, file)), file);
   const key = createPrivateKey(read(AUTHORITY_FILES.key));
   const certificate = new X509Certificate(read(AUTHORITY_FILES.certificate));
   if (key.asymmetricKeyDetails?.namedCurve !== 'prime256v1' || !certificate.checkPrivateKey(key))

@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { z } from 'zod';
 import { splitAddress } from '../../core/primitives/address.ts';
-import { decodeText } from '../../core/primitives/saved-text.ts';
+import { decodePem } from '../../core/primitives/saved-text.ts';
 import { type EditedFile, replaceFile } from '../node-file.ts';
 import { issueCertificate, type KeyPair } from './authority.ts';
 import { tlsFilesOf } from './files.ts';
@@ -29,7 +29,7 @@ export type Issued = {
 /** The names in a former certificate, so that a renewal keeps those that were added by hand. */
 function formerHosts(path: string): string[] {
   try {
-    const names = new X509Certificate(decodeText(readFileSync(path))).subjectAltName ?? '';
+    const names = new X509Certificate(decodePem(readFileSync(path))).subjectAltName ?? '';
     return [...names.matchAll(/(?:DNS|IP Address):([^,\s]+)/g)].flatMap(([, name]) => name ?? []);
   } catch {
     // The certificate is missing or damaged, and is about to be replaced.
@@ -54,7 +54,9 @@ export async function certifyNode(file: EditedFile, authority: KeyPair, terms: T
   const at = (name: string): string => resolve(dirname(file.path), name);
   const digits = (pem: string): string => pem.replaceAll(/\s/g, '');
   if (!existsSync(at(files.caFile))) replaceFile(at(files.caFile), authority.certificate, 0o644, file.path);
-  else if (!digits(decodeText(readFileSync(at(files.caFile)))).includes(digits(authority.certificate)))
+  else if (
+    !digits(decodePem(readFileSync(at(files.caFile)), files.caFile)).includes(digits(authority.certificate))
+  )
     throw new Error(
       `${at(files.caFile)} lacks this authority, so the other nodes would refuse the certificate. To change authorities, first append the new one to that file on every node and client`,
     );

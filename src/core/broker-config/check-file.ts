@@ -3,7 +3,7 @@
  * that looks right has no effect.
  */
 
-import { encodingOf } from '../primitives/saved-text.ts';
+import { isomorphicDecode } from '@exodus/bytes/encoding-lite.js';
 import type { Advice, Level, SetUp } from './advised.ts';
 import { correctionText, type WrongSetting, wrongSettings } from './judge.ts';
 import { type Property, parseProperties } from './properties.ts';
@@ -79,16 +79,16 @@ function hiddenByMark({ key, line }: Property): FileFinding[] {
 }
 
 export function checkFile(bytes: Uint8Array, setUp: SetUp): FileFinding[] {
-  if (encodingOf(bytes) !== 'utf-8')
+  // Java reads the file as ISO 8859-1, in which every byte is a character.
+  const { entries, malformedLines } = parseProperties(isomorphicDecode(bytes));
+  const withNul = entries.find(({ key, value }) => `${key}${value}`.includes('\0'));
+  if (withNul !== undefined)
     return [
       fileProblem(
-        null,
-        'The file is in UTF-16, so the broker ignores all of it. Save it as UTF-8 without a byte order mark.',
+        withNul.line,
+        'The broker misreads this line, because it has NUL bytes, as all lines in UTF-16 do. Save the file as UTF-8 without a byte order mark.',
       ),
     ];
-  const { entries, malformedLines } = parseProperties(
-    Array.from(bytes, (byte) => String.fromCharCode(byte)).join(''),
-  );
   const written = new Map(entries.map(({ key, value }) => [key, value]));
   const wrong = wrongSettings(setUp, (advice) => valueInEffect(advice, written.get(advice.name)));
   return [

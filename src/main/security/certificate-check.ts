@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { urlToHttpOptions } from 'node:url';
 import { messageOf } from '../../core/primitives/error-message.ts';
-import { decodeText } from '../../core/primitives/saved-text.ts';
+import { decodePem } from '../../core/primitives/saved-text.ts';
 import {
   type CertificateSet,
   checkCertificateSet,
@@ -44,7 +44,7 @@ export function certificateReader(
 ): () => CertificateSet {
   const read = (setting: string, path: string): Buffer => {
     try {
-      return Buffer.from(decodeText(readFileSync(resolve(directory, path))));
+      return Buffer.from(decodePem(readFileSync(resolve(directory, path))));
     } catch (error) {
       throw new ConfigurationError(
         `${placeOf([...section.split('.'), setting])}: ${path} cannot be read (${messageOf(error)})`,

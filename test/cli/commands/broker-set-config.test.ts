@@ -119,6 +119,7 @@ test('a line that looks right, but that the broker misreads, is explained', asyn
     [ADVISED.replace(line, `storePathRootDir=D:\\\n${line}`), /allAckInSyncStateSet is not set/],
     [`\ufeffbrokerName=a${ADVISED}`, /line 1: The broker ignores brokerName, because a byte order mark/],
     [Buffer.from(`\ufeff${ADVISED}`, 'utf16le'), /UTF-16/],
+    [Buffer.from(ADVISED, 'utf16le'), /Save the file as UTF-8/],
     [`${ADVISED}storePathRootDir=C:\\users`, /line 23: The broker does not start/],
     [ADVISED.replace(/;10.3.0.5:9876\nenable/, '\nenable'), /line 7: controllerAddr is/],
   ];
