@@ -2,8 +2,6 @@
 import { EventEmitter } from 'node:events';
 import { isDeepStrictEqual } from 'node:util';
 import type { Argument, Option } from 'commander';
-import { formerSpellings } from '../../src/cli/command-tree.ts';
-import { renamedOptions } from '../../src/cli/former-options.ts';
 import { EXIT } from '../../src/cli/outcome.ts';
 import { type AnyCommand, defaultSubcommandOf } from '../../src/cli/register.ts';
 import { COMPLETION_SETUP, wholeProgram } from '../../src/cli/run.ts';
@@ -33,7 +31,8 @@ const ENVIRONMENT = [
 ];
 
 const DURATIONS = `## Durations
-A \`<duration>\` is a whole number and its unit, without a space: \`500ms\`, \`10s\`, \`2m\`, \`1h\`, \`7d\` or \`4w\`. Parts add up, as in \`1h30m\`.`;
+A \`<duration>\` is a whole number and its unit, without a space: \`500ms\`, \`10s\`, \`2m\`, \`1h\`, \`7d\` or \`4w\`. Parts add up, as in \`1h30m\`.
+Only \`--timeout\` and \`--time-fence\` also take a bare number, as seconds.`;
 
 const SCRIPTS = `## Scripts
 With \`--json\` a command writes exactly one JSON value to standard output: the tier's answer, or
@@ -155,31 +154,6 @@ function overview(program: AnyCommand): string {
   return table(['command', 'purpose'], rows);
 }
 
-function formerTable(commands: readonly AnyCommand[]): string {
-  const aliases = commands.flatMap((command) => {
-    const current = spellingOf(command).replace('pollux ', '');
-    return command.aliases().map((alias) => [current.replace(/\S+$/, alias), current]);
-  });
-  const rows = [...formerSpellings(), ...aliases].map((spellings) => spellings.map(code));
-  return table(['former', 'current'], rows);
-}
-
-/** One row for each renamed option, with the commands that have it. */
-function formerOptionTable(commands: readonly AnyCommand[]): string {
-  const rows = new Map<string, { readonly cells: readonly string[]; readonly spellings: string[] }>();
-  for (const command of commands)
-    for (const { former, current } of renamedOptions(command)) {
-      const cells = [code(former.flags), code(current.flags)];
-      const row = rows.get(cells.join()) ?? { cells, spellings: [] };
-      row.spellings.push(code(spellingOf(command).replace('pollux ', '')));
-      rows.set(cells.join(), row);
-    }
-  return table(
-    ['former', 'current', 'of'],
-    [...rows.values()].map(({ cells, spellings }) => [...cells, spellings.join(', ')]),
-  );
-}
-
 export async function commandsPage(): Promise<string> {
   const program = await wholeProgram();
   const commands = visibleTree(program).slice(1);
@@ -200,11 +174,6 @@ export async function commandsPage(): Promise<string> {
     SCRIPTS,
     `## Shell completion\nAdd the line for your shell to the file that it names:\n\n${indented(COMPLETION_SETUP)}`,
     ...commands.map((command, at) => commandSection(command, commands.slice(0, at))),
-    '## Former spellings\nThese spellings of earlier releases still work, with the options that they had. Help and completion omit them.',
-    formerTable(commands),
-    'These options have been renamed. A command line may have only one of the two names.',
-    formerOptionTable(commands),
-    '`--timeout` and `--time-fence` still take a bare number as seconds.',
   ];
   return `${blocks.join('\n\n')}\n`;
 }

@@ -1,6 +1,6 @@
 /**
- * Where each command stands in `pollux --help`, and under which spellings earlier releases knew it. A command's module
- * declares its arguments, options and body, and is loaded only when a command line needs it.
+ * Where each command stands in `pollux --help`. A command's module declares its arguments, options and body, and is
+ * loaded only when a command line needs it.
  */
 
 import type { Command } from 'commander';
@@ -12,14 +12,8 @@ type Entry = {
   readonly description: string;
   /** Loads the module that gives the command its body, or the subcommands that are not in `children`. */
   readonly load?: () => Promise<Complete>;
-  /** Subcommands that are loaded separately, or that have a former spelling. */
+  /** Subcommands that are loaded separately. */
   readonly children?: readonly Entry[];
-  /** The top-level name that earlier releases had for this command. It still works, and help omits it. */
-  readonly formerly?: string;
-  /** The name that earlier releases had for this subcommand in the same place. It still works, and help omits it. */
-  readonly alias?: string;
-  /** The command that does this subcommand's job today, with other options. Help omits the subcommand. */
-  readonly replacedBy?: string;
 };
 
 const GROUP: Entry = {
@@ -29,64 +23,51 @@ const GROUP: Entry = {
   children: [
     {
       name: 'switchover',
-      formerly: 'switchover',
       description:
         "make a slave the new master in a planned handover that loses no writes; try --plan first (for RocketMQ, see 'broker-set elect')",
       load: async () => (await import('./commands/master-moves.ts')).switchover,
     },
     {
       name: 'failover',
-      formerly: 'failover',
       description: 'force a failover; if acknowledged writes might be lost, the command needs --unsafe',
       load: async () => (await import('./commands/master-moves.ts')).failover,
     },
     {
       name: 'acknowledge',
-      formerly: 'acknowledge',
       description:
         "acknowledge an automatic failover: end the group's cool-down, and clear the alert about Redis users that the new master lacks",
       load: async () => (await import('./commands/master-moves.ts')).acknowledge,
     },
     {
       name: 'tail',
-      formerly: 'tail',
       description: 'inspect the writes of old masters that the present master lacks',
       load: async () => (await import('./commands/tail.ts')).tail,
     },
     {
       name: 'reader',
-      formerly: 'reader',
       description: 'manage accounts for external replicas, backup tools and metrics exporters',
       load: async () => (await import('./commands/reader.ts')).reader,
     },
     {
       name: 'password',
-      formerly: 'password',
       description: 'change the password of a Redis user on all servers of a group',
       load: async () => (await import('./commands/password.ts')).password,
     },
   ],
 };
 
-const RESYNC: Entry = {
-  name: 'resync',
-  description:
-    "OVERWRITE a detached server with the master's data, and make it a slave again; it loses the writes that the master lacks",
-  load: async () => (await import('./commands/server-resync.ts')).serverResync,
-};
-
 const SERVER: Entry = {
   name: 'server',
   description: 'add, replace, drain or remove one Redis server of a group',
   load: async () => (await import('./commands/server.ts')).server,
-  children: [RESYNC],
-};
-
-const PLAN_ALLOCATION: Entry = {
-  name: 'plan-allocation',
-  description:
-    'predict which consumer would read which queues, also if consumers joined or left; this changes nothing',
-  load: async () => (await import('./commands/allocation.ts')).planAllocation,
+  children: [
+    {
+      name: 'resync',
+      description:
+        "OVERWRITE a detached server with the master's data, and make it a slave again; it loses the writes that the master lacks",
+      load: async () => (await import('./commands/server-resync.ts')).serverResync,
+    },
+  ],
 };
 
 const TOPIC: Entry = {
@@ -107,36 +88,28 @@ const TOPIC: Entry = {
     },
     {
       name: 'route',
-      formerly: 'route',
       description: 'show where a client writes and reads a topic, nearest brokers first',
       load: async () => (await import('./commands/route.ts')).route,
     },
     {
-      name: 'allocation',
-      formerly: 'allocation',
-      replacedBy: 'topic plan-allocation --consumers',
+      name: 'plan-allocation',
       description:
-        "show how a topic's queues would be assigned to a given list of consumers; this changes nothing",
-      load: async () => (await import('./commands/allocation.ts')).allocation,
+        'predict which consumer would read which queues, also if consumers joined or left; this changes nothing',
+      load: async () => (await import('./commands/allocation.ts')).planAllocation,
     },
-    PLAN_ALLOCATION,
     {
       name: 'clients',
-      formerly: 'clients',
       description: 'list the connected producers and consumers, and the queues that they read',
       load: async () => (await import('./commands/clients.ts')).clients,
     },
     {
       name: 'retention',
-      alias: 'backlog',
-      formerly: 'backlog',
       description:
         "show what each topic holds, and which consumer group keeps old messages from being trimmed (for backlogs, see 'flows')",
       load: async () => (await import('./commands/backlog.ts')).backlog,
     },
     {
       name: 'dead-letters',
-      formerly: 'dead-letters',
       description: 'inspect, resend or drop messages that a consumer group failed to handle',
       load: async () => (await import('./commands/dead-letters.ts')).deadLetters,
     },
@@ -159,26 +132,22 @@ const IDC: Entry = {
   children: [
     {
       name: 'evacuate',
-      formerly: 'evacuate',
       description: 'move all masters out of an IDC, group by group, without losing writes; try --plan first',
       load: async () => (await import('./commands/site-moves.ts')).evacuate,
     },
     {
       name: 'return',
-      formerly: 'return',
       description:
         'allow masters in an evacuated IDC again, and move them back without losing writes; try --plan first',
       load: async () => (await import('./commands/site-moves.ts')).returnTo,
     },
     {
       name: 'return-rule',
-      formerly: 'return-rule',
       description: 'set the preferred IDC of masters, and whether they return to it automatically',
       load: async () => (await import('./commands/site-moves.ts')).returnRule,
     },
     {
       name: 'capacity',
-      formerly: 'capacity',
       description:
         "show the write load of each IDC, or declare the write capacity that 'what-if' assumes for an IDC",
       load: async () => (await import('./commands/what-if.ts')).capacity,
@@ -192,13 +161,11 @@ const TIER: Entry = {
   children: [
     {
       name: 'backup',
-      formerly: 'backup',
       description: "write the tier's state (groups, topics, settings; no Redis data) to a file",
       load: async () => (await import('./commands/backup.ts')).backup,
     },
     {
       name: 'restore',
-      formerly: 'restore',
       description: 'restore a backup into this tier or a new one; without --apply, only show the plan',
       load: async () => (await import('./commands/backup.ts')).restore,
     },
@@ -209,13 +176,11 @@ const TIER: Entry = {
     },
     {
       name: 'upgrade',
-      formerly: 'upgrade',
       description: 'show which release each node runs, and the next step of an upgrade',
       load: async () => (await import('./commands/upgrade.ts')).upgrade,
     },
     {
       name: 'token',
-      formerly: 'token',
       description: 'add, list, rotate or revoke access tokens; each token has a role',
       load: async () => (await import('./commands/token.ts')).token,
     },
@@ -368,67 +333,6 @@ const SECTIONS: Readonly<Record<string, readonly Entry[]>> = {
   ],
 };
 
-/** Former commands whose subcommands or options differ from today's, so that `formerly` cannot express them. */
-const RESHAPED: readonly { readonly entry: Entry; readonly spellings: Readonly<Record<string, string>> }[] = [
-  {
-    entry: { ...SERVER, name: 'replica', children: [{ ...RESYNC, name: 'release' }] },
-    spellings: { replica: 'server', 'replica release': 'server resync' },
-  },
-  {
-    entry: {
-      name: 'plan',
-      description: 'predict the effect of a change',
-      children: [{ ...PLAN_ALLOCATION, name: 'allocation' }],
-    },
-    spellings: { 'plan allocation': 'topic plan-allocation' },
-  },
-  {
-    entry: {
-      name: 'stop-automatic',
-      description: 'pause automatic failover; with --resume, resume it; with --list, list the pauses',
-      load: async () => (await import('./commands/automation.ts')).stopAutomatic,
-    },
-    spellings: {
-      'stop-automatic': 'automation pause',
-      'stop-automatic --resume': 'automation resume',
-      'stop-automatic --list': 'automation list',
-    },
-  },
-];
-
-const FORMER: typeof RESHAPED = [
-  ...Object.values(SECTIONS)
-    .flat()
-    .flatMap(({ name: noun, children = [] }) =>
-      children.flatMap(({ formerly, ...entry }) =>
-        formerly === undefined
-          ? []
-          : {
-              entry: { ...entry, name: formerly },
-              spellings: { [formerly]: entry.replacedBy ?? `${noun} ${entry.name}` },
-            },
-      ),
-    ),
-  ...RESHAPED,
-];
-
-const REPLACED = Object.values(SECTIONS)
-  .flat()
-  .flatMap(({ name: noun, children = [] }) =>
-    children.flatMap(({ name, replacedBy }): [former: string, current: string][] =>
-      replacedBy === undefined ? [] : [[`${noun} ${name}`, replacedBy]],
-    ),
-  );
-
-/**
- * Pairs of a former spelling that is no alias and today's, both without the leading `pollux`.
- * @internal Only the generator of the command reference uses it.
- */
-export const formerSpellings = (): [former: string, current: string][] => [
-  ...FORMER.flatMap(({ spellings }) => Object.entries(spellings)),
-  ...REPLACED,
-];
-
 /** Tells whether the command line contains a word. A false positive only loads a module needlessly. */
 type IsNamed = (word: string) => boolean;
 
@@ -436,13 +340,10 @@ async function complete(command: Command, entry: Entry, isNamed: IsNamed, regist
   (await entry.load?.())?.(command, register);
   const children = (entry.children ?? []).map((child) => ({
     child,
-    subcommand: command
-      .command(child.name, { hidden: child.replacedBy !== undefined })
-      .description(child.description)
-      .aliases(child.alias === undefined ? [] : [child.alias]),
+    subcommand: command.command(child.name).description(child.description),
   }));
   // Without a subcommand, the help of `command` is printed. It shows every child's arguments, so all are loaded.
-  const isTyped = (one: AnyCommand): boolean => [one.name(), ...one.aliases()].some(isNamed);
+  const isTyped = (one: AnyCommand): boolean => isNamed(one.name());
   const showsHelp = !command.commands.some(isTyped);
   for (const { child, subcommand } of children)
     if (showsHelp || isTyped(subcommand)) await complete(subcommand, child, isNamed, register);
@@ -458,12 +359,5 @@ export async function addCommands(program: AnyCommand, isNamed: IsNamed, registe
       const command = program.command(entry.name).description(entry.description);
       if (isNamed(entry.name)) await complete(command, entry, isNamed, register);
     }
-  }
-  for (const { entry, spellings } of FORMER.filter((former) => isNamed(former.entry.name))) {
-    const notes = Object.entries(spellings).map(
-      ([former, current]) => `\n'${former}' is the former spelling of '${current}'.`,
-    );
-    const command = program.command(entry.name, { hidden: true }).description(entry.description);
-    await complete(command.addHelpText('after', notes.join('')), entry, isNamed, register);
   }
 }

@@ -2,7 +2,6 @@
 import { InvalidArgumentError, Option } from 'commander';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { exactDuration, parseDurationMs } from '../core/primitives/quantities.ts';
-import { formerly } from './former-options.ts';
 import { readCount } from './option-values.ts';
 
 const PLAIN_DURATION = /^(?:0|(?:\d{1,12}(?:ms|s|m|h|d|w|y))+)$/;
@@ -31,25 +30,19 @@ export const readDurationIn =
     return durationMs;
   };
 
-/** Returns a parser for a former option with a unit in its name. It turns a count of that unit into milliseconds. */
-export const readUnits =
-  (unitMs: number, minimum: number) =>
-  (text: string): number =>
-    readCount(minimum)(text) * unitMs;
-
 const readWait = readDurationIn(1, LONGEST_WAIT_MS);
 
-/** Parses `--timeout` into milliseconds. Earlier releases took a bare number of seconds, which still works. */
+/** Parses `--timeout` into milliseconds. A bare number counts seconds. */
 export function readTimeout(text: string): number {
   if (!BARE_NUMBER.test(text)) return readWait(text);
   const timeoutMs = Number(text) * 1_000;
-  // A number out of range gets the message of the current form.
+  // A number out of range gets the message for a duration with its unit.
   return timeoutMs > 0 && timeoutMs <= LONGEST_TIMER_MS ? timeoutMs : readWait(`${text}s`);
 }
 
 /**
- * Parses `--time-fence` (the master's `min-replicas-max-lag`) into whole seconds. `off` becomes 0. Earlier releases
- * took a bare number of seconds, which still works.
+ * Parses `--time-fence` (the master's `min-replicas-max-lag`) into whole seconds. `off` becomes 0. A bare number
+ * counts seconds.
  */
 export function readTimeFence(text: string): number {
   if (text === 'off') return 0;
@@ -60,12 +53,8 @@ export function readTimeFence(text: string): number {
 }
 
 /** `--max-wait`, in milliseconds, for a command that waits without a limit or not at all unless it is given. */
-export const optionalMaxWait = (description: string, formerFlags = '--wait-seconds <seconds>') =>
-  formerly(
-    formerFlags,
-    new Option('--max-wait <duration>', description).argParser(readWait),
-    readUnits(1_000, 1),
-  );
+export const optionalMaxWait = (description: string) =>
+  new Option('--max-wait <duration>', description).argParser(readWait);
 
 /** `--max-wait`, in milliseconds. */
 export const maxWaitOption = (
@@ -75,10 +64,6 @@ export const maxWaitOption = (
 
 /** `--detection`, in milliseconds, of a Redis group or a RocketMQ broker set. */
 export const detectionOption = (description: string) =>
-  formerly(
-    '--detection-ms <ms>',
-    new Option('--detection <duration>', description).argParser(
-      readDurationIn(LIMITS.shortestDetectionMs, LIMITS.longestDetectionMs),
-    ),
-    readCount(1),
+  new Option('--detection <duration>', description).argParser(
+    readDurationIn(LIMITS.shortestDetectionMs, LIMITS.longestDetectionMs),
   );

@@ -10,8 +10,6 @@ import { durationText } from '../core/primitives/figure-text.ts';
 import { DEFAULT_BUSY_TIMEOUT_MS, GROUP_DEFAULTS, LIMITS } from '../core/primitives/limits.ts';
 import { exactDuration } from '../core/primitives/quantities.ts';
 import { detectionOption, readDurationIn, readTimeFence } from './duration-options.ts';
-import { formerly } from './former-options.ts';
-import { readCount } from './option-values.ts';
 import type { AnyCommand } from './register.ts';
 import { timeFenceText } from './words.ts';
 
@@ -66,27 +64,19 @@ const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
   patienceMs: {
     title: 'busy timeout',
     option: () =>
-      formerly(
-        '--patience-ms <ms>',
-        new Option(
-          '--busy-timeout <duration>',
-          `how long a reachable master may be busy or unable to serve before it is suspected to be down; the default is ${exactDuration(DEFAULT_BUSY_TIMEOUT_MS)}, but if you have changed --detection, that value is the default for a busy master`,
-        ).argParser(readDurationIn(LIMITS.shortestDetectionMs, LIMITS.longestBusyTimeoutMs)),
-        readCount(1),
-      ),
+      new Option(
+        '--busy-timeout <duration>',
+        `how long a reachable master may be busy or unable to serve before it is suspected to be down; the default is ${exactDuration(DEFAULT_BUSY_TIMEOUT_MS)}, but if you have changed --detection, that value is the default for a busy master`,
+      ).argParser(readDurationIn(LIMITS.shortestDetectionMs, LIMITS.longestBusyTimeoutMs)),
     text: durationText,
   },
   cooldownMs: {
     title: 'cool-down',
     option: () =>
-      formerly(
-        '--cooldown-ms <ms>',
-        new Option(
-          '--cooldown <duration>',
-          'the time after an automatic failover during which pollux does not replace a master that merely stops answering; 0s turns this cool-down off',
-        ).argParser(readDurationIn(0, LIMITS.longestCooldownMs)),
-        readCount(0),
-      ),
+      new Option(
+        '--cooldown <duration>',
+        'the time after an automatic failover during which pollux does not replace a master that merely stops answering; 0s turns this cool-down off',
+      ).argParser(readDurationIn(0, LIMITS.longestCooldownMs)),
     text: durationText,
     shownDefault: exactDuration(GROUP_DEFAULTS.cooldownMs),
   },

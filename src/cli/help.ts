@@ -59,15 +59,13 @@ export const isAudiencePage = (command: AnyCommand): boolean =>
 
 const standard = new Help();
 
-/** The help omits aliases, which are former names, and the `help` command. */
+/** The help omits the `help` command. */
 export const HELP = {
-  commandUsage: (command: AnyCommand) => standard.commandUsage(command).replace(/\|[a-z-]+(?= )/, ''),
   commandDescription(this: Help, command: AnyCommand): string {
     if (command.parent !== null) return command.description();
     return `${command.description()}\n\n${firstCommandsText(this.helpWidth ?? DEFAULT_COLUMNS)}`;
   },
-  subcommandTerm: (command: AnyCommand) =>
-    standard.subcommandTerm(command).replace(/\|\S+/, '').replace(' [options]', ''),
+  subcommandTerm: (command: AnyCommand) => standard.subcommandTerm(command).replace(' [options]', ''),
   visibleCommands: (command: AnyCommand) =>
     standard.visibleCommands(command).filter((one) => one.name() !== 'help'),
 };

@@ -10,7 +10,6 @@ import { askThrough, outcomeOf } from './ask.ts';
 import { addCommands } from './command-tree.ts';
 import { connectionOf } from './connection.ts';
 import { readTimeout } from './duration-options.ts';
-import { acceptFormerOptions } from './former-options.ts';
 import { addAudiencePages, GLOBAL_OPTIONS_NOTE, HELP, isAudiencePage, PROGRAM_NOTES } from './help.ts';
 import { InterruptibleClient, Interruption } from './interruption.ts';
 import { collect, readNodeUrl } from './option-values.ts';
@@ -134,9 +133,8 @@ const interruptionOn = (io: CliIo, json: boolean): Interruption =>
  */
 const registerOn =
   (program: Program, io: CliIo, end: (outcome: Outcome) => void): Register =>
-  (command, body) => {
-    acceptFormerOptions(command);
-    return command.copyInheritedSettings(program).action(async () => {
+  (command, body) =>
+    command.copyInheritedSettings(program).action(async () => {
       const options = program.opts();
       const connection = connectionOf(io, options);
       const interruption = interruptionOn(io, options.json === true);
@@ -170,7 +168,6 @@ const registerOn =
         ),
       );
     });
-  };
 
 /** Adds commands that contact no node to the section of the help that they name, or else to the last one. */
 function addOfflineCommands(program: AnyCommand, commands: readonly AnyCommand[]): void {

@@ -17,7 +17,7 @@ export function refuseUnknownSubcommands(command: CommandUnknownOpts): void {
   command.hook('preSubcommand', (_parent, chosen) => {
     const [word] = command.args;
     if (word === undefined || word.startsWith('-')) return;
-    if (![chosen.name(), ...chosen.aliases()].includes(word)) refuse(command, word);
+    if (word !== chosen.name()) refuse(command, word);
   });
 }
 

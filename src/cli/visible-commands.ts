@@ -6,7 +6,7 @@ import type { AnyCommand } from './register.ts';
 export const visibleSubcommands = (command: AnyCommand): AnyCommand[] =>
   command.createHelp().visibleCommands(command);
 
-/** The command's own options, without `--help` and without former names. */
+/** The command's own options, without `--help` and without hidden options. */
 export const visibleOptions = (command: AnyCommand): Option[] =>
   command.options.filter(({ hidden }) => !hidden);
 

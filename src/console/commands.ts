@@ -22,16 +22,12 @@ const QUOTED = '"[^"$`\\\\!]+"';
 const NOUNS = [
   'group (?:tail|reader|password)|topic dead-letters|tier token|drill schedule',
   'group|server|broker-set|idc|drill|automation|topic|consumer-group|history|application|service|silence',
-  // Nodes of earlier releases print the former spellings.
-  'replica|reader|password|token|backlog',
 ].join('|');
 /** Commands that are complete without a further word. */
 const VERBS = [
   // "pollux tier" is also prose, so its subcommands are spelled out.
-  'tier (?:backup|restore)|(?:tier )?upgrade(?: finish)?',
+  'tier (?:backup|restore|upgrade(?: finish)?)',
   'topic retention(?: forget| list)?|alerts(?: explain| list)?|status|serve|flows',
-  // The former spellings, as above.
-  'topic backlog(?: forget| list)?|failover|switchover|acknowledge|stop-automatic|evacuate|return|tail',
 ].join('|');
 const VALUED =
   'to|set|group|idc|cluster|on-shortage|policy|replica|from|epoch|consumer-group|topic|application';
@@ -41,7 +37,6 @@ const VALUED =
  * that is not an option, a placeholder or a name. A name is one of `names`, or has a digit or a hyphen.
  */
 export function commandsIn(text: string, names: readonly string[]): string[] {
-  // A node of an earlier release prints a name without quotes, whatever it holds.
   const known = names.map((name) => name.replace(/[^\w]/g, '\\$&'));
   const name = [QUOTED, '[A-Z]{2,}', String.raw`(?=[\w.]*[\d-])${WORD}`, ...known].join('|');
   const argument = `(?:--(?:${VALUED}) (?:${QUOTED}|${WORD})|--[a-z-]+|${name})(?![\\w-])`;

@@ -1,11 +1,10 @@
-/** The tree of commands: what help lists, that former spellings still work, and that `src` prints only current ones. */
+/** The tree of commands: what help lists, that former spellings are refused, and that `src` prints only current ones. */
 import assert from 'node:assert/strict';
 import { readFile } from 'node:fs/promises';
 import path from 'node:path';
 import { test } from 'node:test';
 import ts from 'typescript';
 import { AUDIENCES } from '../../src/cli/audiences.ts';
-import { formerSpellings } from '../../src/cli/command-tree.ts';
 import { type AnyCommand, defaultSubcommandOf } from '../../src/cli/register.ts';
 import { wholeProgram } from '../../src/cli/run.ts';
 import {
@@ -15,9 +14,8 @@ import {
   visibleTree,
 } from '../../src/cli/visible-commands.ts';
 import { readText } from '../manual/markdown.ts';
-import { refusal } from '../sdk/fake-node.ts';
 import { repositoryRoot, walkFiles } from '../support/repository.ts';
-import { runAgainst, runLine } from './run-against.ts';
+import { runLine } from './run-against.ts';
 
 const program = await wholeProgram();
 
@@ -38,7 +36,31 @@ function flawOf(words: readonly string[], command = program): string | null {
   return unknown === undefined ? null : `${spellingOf(command)} has no option ${unknown}`;
 }
 
-const FORMER_NAMES = new Set(formerSpellings().map(([former]) => former.split(' ')[0]));
+/** Top-level commands of releases before 0.7.0. */
+const FORMER_NAMES = new Set([
+  'switchover',
+  'failover',
+  'acknowledge',
+  'tail',
+  'reader',
+  'password',
+  'replica',
+  'stop-automatic',
+  'evacuate',
+  'return',
+  'return-rule',
+  'capacity',
+  'backup',
+  'restore',
+  'upgrade',
+  'token',
+  'route',
+  'allocation',
+  'plan',
+  'clients',
+  'backlog',
+  'dead-letters',
+]);
 
 /** "another pollux tier" is prose, and `pollux backup 1` is the first line of a backup file. */
 const NO_COMMANDS = /\b(an?|another|other|the|this|each|one) pollux tier\b|pollux backup ['\d]/gi;
@@ -81,7 +103,7 @@ function verbsIn(file: string, text: string): string[] {
   return sources.flatMap((node) => literalsOf(node) ?? `not-constant ${node.getText()}`);
 }
 
-test('help lists the nouns, and no former spelling', async () => {
+test('help lists the nouns', async () => {
   const { stdout } = await runLine(['--help']);
   assert.equal(
     [...stdout.matchAll(/^ {2}([a-z][a-z-]*)/gm)].map(([, name]) => name).join(' '),
@@ -124,43 +146,44 @@ test('every command and option has a description', () => {
   }
 });
 
-test('a former spelling has the arguments and options of the current one', async () => {
-  const termsOf = async (spelling: string): Promise<string[]> => {
-    const { stdout, exit } = await runLine([...spelling.split(' '), '--help']);
-    assert.equal(exit, 0, spelling);
-    const [usage = '', ...lines] = stdout.split('\n');
-    return [usage.replace(spelling, ''), ...lines.filter((line) => /^ {2}\S/.test(line))];
-  };
-  for (const [former, current] of formerSpellings()) {
-    assert.equal(flawOf(current.split(' ')), null);
-    // These differ on purpose. `replica release` is compared by itself, and the commands' own tests run the others.
-    if (!/^(replica$|stop-automatic|(topic )?allocation$)/.test(former))
-      assert.deepEqual(await termsOf(former), await termsOf(current), former);
-  }
-  assert.equal((await runLine(['server', 'release', 'orders', 'orders-1'])).exit, 2);
+async function usageErrorOf(line: string): Promise<string> {
+  const { exit, stderr } = await runLine(line.split(' '), {
+    fetch: () => assert.fail(`${line} asked a node`),
+  });
+  assert.equal(exit, 2, line);
+  return stderr;
+}
+
+test('a former command is unknown, and is not taken for an argument', async () => {
+  const subcommands = ['topic allocation', 'topic backlog', 'group remove', 'drill schedule add'];
+  for (const former of [...FORMER_NAMES, ...subcommands])
+    for (const rest of ['', ' orders', ' orders --plan']) {
+      const unknown = `unknown command '${former.split(' ').at(-1)}'`;
+      assert.match(await usageErrorOf(former + rest), new RegExp(unknown));
+    }
 });
 
-test('help shows one spelling for each job, and the other still asks the tier the same', async () => {
-  for (const [current, former, hidden] of [
-    ['topic retention orders', 'topic backlog orders', 'backlog'],
-    ['topic retention forget orders old', 'topic backlog forget orders old', 'backlog'],
-    ['group acknowledge a --reason seen', 'group acknowledge a --note seen', '--note'],
-    ['group align a --server a-1', 'group align a --replica a-1', '--replica'],
-    ['group add a --server h:1@a --server h:2@b', 'group add a --replica h:1@a --replica h:2@b', '--replica'],
-    ['inspect report --out r.html', 'inspect report -o r.html', '--output'],
-    ['drill report r-1 --out r.html', 'drill report r-1 --output r.html', '--output'],
-  ] as const) {
-    const askedBy = async (line: string) =>
-      (await runAgainst(() => refusal('unauthorized', 401), line.split(' '))).requests.map(
-        ({ method, url, body }) => [method, url.pathname, url.search, body],
-      );
-    const asked = await askedBy(current);
-    assert.equal(asked.length, 1, current);
-    assert.deepEqual(await askedBy(former), asked, former);
-    const { stdout } = await runLine([...current.split(' '), '--help']);
-    assert.doesNotMatch(stdout, new RegExp(`[ |]${hidden}\\b`), current);
-  }
-  assert.doesNotMatch((await runLine(['topic', '--help'])).stdout, /^ {2}(allocation|backlog)/m);
+test('a former option is unknown, and its value is not taken for an argument', async () => {
+  for (const [command, former] of [
+    ['inspect', '-o'],
+    ['inspect report', '--output'],
+    ['drill report', '-o'],
+    ['drill report r-1', '--output'],
+    ['group add a --server h:1@a', '--replica'],
+    ['group align a', '--replica'],
+    ['group set a', '--detection-ms'],
+    ['group set a', '--patience-ms'],
+    ['group set a', '--cooldown-ms'],
+    ['group acknowledge a', '--note'],
+    ['idc return a', '--wait-seconds'],
+    ['consumer-group pause a', '--wait-seconds'],
+    ['idc return a', '--healthy-seconds'],
+    ['idc return-rule --all --prefer a', '--after-seconds'],
+    ['secure certificate --config a', '--days'],
+    ['member replace a --config a', '--wait'],
+    ['topic plan-allocation a', '--room'],
+  ])
+    assert.match(await usageErrorOf(`${command} ${former} 5`), new RegExp(`unknown option '${former}'`));
 });
 
 test('a command that only groups others prints its help like the rest, and ends no process', async () => {
@@ -186,9 +209,9 @@ test('the check of printed commands finds former spellings and unknown words', (
 
 test('every command line in the manual is in the visible tree', async () => {
   const flaws: string[] = [];
-  // These two pages name the former spellings on purpose.
+  // The changelog names the former spellings on purpose.
   const pages = (await walkFiles(repositoryRoot, 'docs')).filter(
-    (file) => file.endsWith('.md') && !/(CHANGELOG|reference\/commands)\.md$/.test(file),
+    (file) => file.endsWith('.md') && !file.endsWith('CHANGELOG.md'),
   );
   for (const file of ['README.md', ...pages]) {
     const text = readText(file).replaceAll('\\\n', ' ');

@@ -32,9 +32,6 @@ test('bash completes commands, options, choices and file names', async () => {
     'pollux completion ': 'bash zsh fish',
     'pollux serve --config ': '(-o default)',
     'pollux tier restore ': '(-o default)',
-    // Former spellings are not offered.
-    'pollux fail': '',
-    'pollux topic plan-allocation orders --ro': '',
   };
   for (const [line, words] of Object.entries(expected)) {
     const offered = execFileSync('bash', ['-s', line], { input: script + DRIVER, encoding: 'utf8' });

@@ -1,4 +1,4 @@
-/** Every duration is typed with its unit, under a name without one. The released spellings ask for the same. */
+/** Every duration is typed with its unit, under a name without one. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { wholeProgram } from '../../src/cli/run.ts';
@@ -26,29 +26,21 @@ test('the default of a duration is shown as it is typed', async () => {
         assert.match(defaultValueDescription, /^\d+[a-z]+$/, `${spellingOf(command)} ${flags}`);
 });
 
-for (const [command, current, former, field] of [
-  ['group set a', '--detection 1500ms', '--detection-ms 1500', { detectionMs: 1_500 }],
-  ['group set a', '--busy-timeout 1m30s', '--patience-ms 90000', { patienceMs: 90_000 }],
-  ['group set a', '--cooldown 0s', '--cooldown-ms 0', { cooldownMs: 0 }],
-  ['group set a', '--time-fence 2m', '--time-fence 120', { timeFenceSeconds: 120 }],
-  ['broker-set set a', '--detection 2s', '--detection-ms 2000', { detectionMs: 2_000 }],
-  ['idc return idc-a', '--healthy 1h', '--healthy-seconds 3600', { healthyMs: 3_600_000 }],
-  [
-    'idc return-rule --all --prefer a',
-    '--after 7d',
-    '--after-seconds 604800',
-    { returnAfterMs: 604_800_000 },
-  ],
+for (const [command, option, field] of [
+  ['group set a', '--detection 1500ms', { detectionMs: 1_500 }],
+  ['group set a', '--busy-timeout 1m30s', { patienceMs: 90_000 }],
+  ['group set a', '--cooldown 0s', { cooldownMs: 0 }],
+  ['group set a', '--time-fence 2m', { timeFenceSeconds: 120 }],
+  ['group set a', '--time-fence 120', { timeFenceSeconds: 120 }],
+  ['broker-set set a', '--detection 2s', { detectionMs: 2_000 }],
+  ['idc return idc-a', '--healthy 1h', { healthyMs: 3_600_000 }],
+  ['idc return-rule --all --prefer a', '--after 7d', { returnAfterMs: 604_800_000 }],
 ] as const)
-  test(`${command} ${current} asks for the same as ${former}`, async () => {
-    const bodyOf = async (option: string): Promise<object> => {
-      const line = `${command} ${option}`.split(' ');
-      const { requests } = await runAgainst(() => refusal('unauthorized', 401), line);
-      return JSON.parse(requests[0]?.body ?? assert.fail(option));
-    };
-    const body = await bodyOf(current);
+  test(`${command} ${option} sends its duration`, async () => {
+    const line = `${command} ${option}`.split(' ');
+    const { requests } = await runAgainst(() => refusal('unauthorized', 401), line);
+    const body: object = JSON.parse(requests[0]?.body ?? assert.fail(option));
     assert.deepEqual(body, { ...body, ...field });
-    assert.deepEqual(await bodyOf(former), body);
   });
 
 for (const [line, advice] of [
@@ -65,10 +57,13 @@ for (const [line, advice] of [
   ['group|switchover|a|--max-wait|0s', /between 1ms and 24d/],
   ['status|--timeout|25d', /between 1ms and 24d/],
   ['secure|certificate|--config|a|--valid-for|30m', /between 1d and 3650d/],
-  ['group|set|a|--cooldown|1s|--cooldown-ms|1000', /--cooldown-ms is the former name of --cooldown/],
-  ['idc|return|a|--wait-seconds|1|--max-wait|1s', /give only --max-wait/],
-  ['member|replace|a|--wait|1|--max-wait|1s', /give only --max-wait/],
-  ['idc|return-rule|--all|--remove|--after-seconds|1', /cannot be used with option '--remove'/],
+  ['group|set|a|--detection|800', /needs a unit/],
+  ['group|set|a|--busy-timeout|4000', /needs a unit/],
+  ['group|switchover|a|--max-wait|5', /needs a unit/],
+  ['idc|return|a|--healthy|60', /needs a unit/],
+  ['idc|return-rule|--all|--prefer|a|--after|600', /needs a unit/],
+  ['secure|certificate|--config|a|--valid-for|30', /needs a unit/],
+  ['idc|return-rule|--all|--remove|--after|10m', /cannot be used with option '--remove'/],
 ] as const)
   test(`${line.replaceAll('|', ' ')} is refused with advice`, async () => {
     const said = await runLine(line.split('|'), { fetch: () => assert.fail('asked') });

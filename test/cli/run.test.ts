@@ -110,18 +110,6 @@ describe('exit codes', () => {
   });
 });
 
-describe('help', () => {
-  it('lists commands and options without their former names', async () => {
-    const group = await runLine(['help', 'group']);
-    assert.match(group.stdout, /^ {2}release \[group\] /m);
-    assert.match(group.stdout, /^ {2}failover \[group\] /m);
-    assert.doesNotMatch(group.stdout, /remove/);
-    const plan = await runLine(['topic', 'plan-allocation', '--help']);
-    assert.match(plan.stdout, /--broker-idc <set=idc>/);
-    assert.doesNotMatch(plan.stdout, /--room/);
-  });
-});
-
 describe('a mistyped subcommand', () => {
   it('is named, also where its command runs by itself', async () => {
     const { exit, stderr } = await runLine(['tier', 'upgrade', 'finsh']);

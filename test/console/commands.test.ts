@@ -70,12 +70,8 @@ describe('commands in a sentence', () => {
       'Run pollux group tail show orders, pollux server resync orders orders-1 or pollux idc return idc-a now.':
         ['pollux group tail show orders', 'pollux server resync orders orders-1', 'pollux idc return idc-a'],
       'Remove it: pollux topic retention forget orders': ['pollux topic retention forget orders'],
-      'After pollux tier upgrade finish and pollux tier token list comes pollux topic backlog orders again.':
-        ['pollux tier upgrade finish', 'pollux tier token list', 'pollux topic backlog orders'],
-      'An older node names pollux stop-automatic --resume --all or pollux replica release orders orders-1.': [
-        'pollux stop-automatic --resume --all',
-        'pollux replica release orders orders-1',
-      ],
+      'After pollux tier upgrade finish and pollux tier token list comes pollux topic retention orders again.':
+        ['pollux tier upgrade finish', 'pollux tier token list', 'pollux topic retention orders'],
       'pollux restores it, pollux returned its users, and another pollux tier has them': [],
     };
     for (const [text, commands] of Object.entries(cases))

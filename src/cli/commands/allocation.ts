@@ -1,8 +1,7 @@
-/** `pollux topic plan-allocation`, and the former `topic allocation`: who would read which queues. Nothing is stored. */
+/** `pollux topic plan-allocation`: who would read which queues. Nothing is stored. */
 
 import { readFileSync } from 'node:fs';
 import { type Command, InvalidArgumentError, Option } from 'commander';
-import type { AllocationAnswer } from '../../contract/allocation.ts';
 import type { AllocationPlanAnswer } from '../../contract/allocation-plan.ts';
 import { STOCK_STRATEGIES, TOPIC_NEAR_RULES } from '../../contract/choices.ts';
 import type { RocketmqTopicAnswer } from '../../contract/rocketmq-topics.ts';
@@ -28,43 +27,10 @@ function queuesText(queues: readonly { readonly holder: string; readonly queue: 
   return [...numbersOf].map(([holder, numbers]) => `${holder}: ${runsText(numbers)}`).join('; ');
 }
 
-export const allocation: Complete = (command, register) =>
-  register(
-    command
-      .argument('<topic>')
-      .requiredOption(
-        '--member <member@idc>',
-        'the name of a consumer and its IDC; repeat the option for each consumer',
-        collect(readMember),
-      )
-      .option('--consumer-group <name>', 'the consumer group that the members belong to'),
-    async ({ ask, cluster, paint }, { positionals: [topic], options: { member, consumerGroup } }) => {
-      const answer = await ask(`allocating the queues of ${topic}`, 'allocate', {
-        parameters: { topic },
-        query: { cluster },
-        // `previous` marks the request as a query. Without it the tier could mistake it for a running consumer's.
-        body: { members: member, previous: [], ...(consumerGroup === undefined ? {} : { consumerGroup }) },
-      });
-      return done(answer, allocationText(paint, answer));
-    },
-  );
-
-type Queues = AllocationAnswer['unowned'];
+type Queues = StreamPlanAnswer['queues'];
 
 const runs = (queues: Queues): string =>
   queuesText(queues.map(({ group, queue }) => ({ holder: group, queue })));
-
-function allocationText(paint: Paint, answer: AllocationAnswer): string {
-  const rows = answer.assignments.map(({ member, idc, queues }) => [
-    member,
-    idc ?? '',
-    String(queues.length),
-    runs(queues),
-  ]);
-  const unowned =
-    answer.unowned.length === 0 ? '' : `\n${paint.warning('nobody reads')} ${runs(answer.unowned)}`;
-  return `${table(paint, ['MEMBER', 'IDC', 'COUNT', 'QUEUES'], rows)}${unowned}`;
-}
 
 /**
  * A RocketMQ consumer as `--consumers` lists it: `CLIENT-ID@IDC`, or `CLIENT-ID@` if its IDC is unknown. Client ids
@@ -158,7 +124,6 @@ const planCommand = (command: Command) =>
       `for the strategy ${NEARBY}: the IDC that the consumers' resolver gives a broker set, repeatable (default: the IDC of its master)`,
       collect(readBrokerIdc),
     )
-    .addOption(new Option('--room <set=idc>').argParser(collect(readBrokerIdc)).hideHelp())
     .option(
       '--consumer-idc <idc>',
       "for the strategy MACHINE_ROOM: an IDC whose queues the consumers read, repeatable (default: each consumer's own IDC)",
@@ -187,16 +152,7 @@ function askForRocketmqPlan(
   consumers: readonly ListedConsumer[],
   options: PlanOptions,
 ) {
-  const {
-    strategy,
-    near,
-    zoneMode = false,
-    library,
-    brokerIdc = [],
-    room = [],
-    consumerIdc,
-    consumerGroup,
-  } = options;
+  const { strategy, near, zoneMode = false, library, brokerIdc = [], consumerIdc, consumerGroup } = options;
   return client.call('allocationPlan', {
     body: {
       topic,
@@ -204,7 +160,7 @@ function askForRocketmqPlan(
       near,
       consumerGroup,
       consumerIdcs: consumerIdc,
-      rooms: [...brokerIdc, ...room],
+      rooms: brokerIdc,
       consumers: consumers.map((one) => ({
         ...one,
         zoneMode: zoneMode || one.zoneMode,

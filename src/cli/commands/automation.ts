@@ -8,7 +8,7 @@ import { commandLine } from '../../core/primitives/command-line.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
 import { readDuration } from '../option-values.ts';
 import { done, failed, type Outcome } from '../outcome.ts';
-import { type Complete, type Invocation, type OptionsOf, type Subcommand, subcommands } from '../register.ts';
+import { type Invocation, type OptionsOf, type Subcommand, subcommands } from '../register.ts';
 import { stopTable } from '../words.ts';
 
 type Options = OptionsOf<typeof withTerms>;
@@ -57,20 +57,6 @@ const listCommand: Subcommand = (register) =>
   register(new Command('list').description('show where automatic failover is paused, by whom and why'), list);
 
 export const automation = subcommands(pauseCommand, resumeCommand, listCommand);
-
-/** `stop-automatic`, the former spelling of `pollux automation`. Options choose pause, resume or list. */
-export const stopAutomatic: Complete = (command, register) =>
-  register(
-    withTerms(command)
-      .addOption(new Option('--resume', 'lift the pause').conflicts(['list', 'reason', 'for']))
-      .addOption(new Option('--list', 'only list the pauses').conflicts(['all', 'idc', 'group'])),
-    (invocation, { options }) => {
-      if (options.list) return list(invocation);
-      return inScope(options, (scope) =>
-        options.resume ? resume(invocation, scope) : stop(invocation, scope, options),
-      );
-    },
-  );
 
 function scopeOf({ all, idc, group }: Options): StopScopeRequest | null {
   if (all) return { kind: 'all' };

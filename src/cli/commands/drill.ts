@@ -2,7 +2,7 @@
 
 import { writeFile } from 'node:fs/promises';
 import { extname } from 'node:path';
-import { Command, InvalidArgumentError, Option } from 'commander';
+import { Command, InvalidArgumentError } from 'commander';
 import type { DrillReport, ReportSummary } from '../../contract/drill-reports.ts';
 import type { DrillSummary } from '../../contract/drills.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
@@ -13,7 +13,6 @@ import { reportHtml } from '../../reports/html.ts';
 import { reportMarkdown } from '../../reports/markdown.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
 import { isRefusedWith, orFail } from '../ask.ts';
-import { formerly } from '../former-options.ts';
 import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation, Subcommand } from '../register.ts';
 import { painted, reportText } from '../report-text.ts';
@@ -172,12 +171,7 @@ const exportReport: Subcommand = (register) =>
         `the format of the report: ${FORMAT_NAMES}; html is one page with plots (default: chosen by the extension of --out, else text)`,
         readFormat,
       )
-      .addOption(
-        formerly(
-          '-o, --output <file>',
-          new Option('--out <file>', 'write the report to this file; an existing file is replaced'),
-        ),
-      ),
+      .option('--out <file>', 'write the report to this file; an existing file is replaced'),
     async (invocation, { positionals: [named], options: { format, out: output = '-' } }) => {
       const { ask, paint } = invocation;
       const render =

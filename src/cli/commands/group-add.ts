@@ -18,7 +18,6 @@ import type { AdminFailure } from '../../sdk/admin-client.ts';
 import { type AccessOptions, accessField, readAccess, withAccessOptions } from '../access-options.ts';
 import { follow } from '../ask.ts';
 import { maxWaitOption } from '../duration-options.ts';
-import { formerly } from '../former-options.ts';
 import { settingsIn, USE_QUESTION, withSettings } from '../group-settings.ts';
 import { collect, type Pair, readPair, readReplica } from '../option-values.ts';
 import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
@@ -281,15 +280,12 @@ const addCommand = () =>
       .description('declare servers as a broker group, and start managing them; try --plan first')
       .argument('<group>')
       .addOption(
-        formerly(
-          '--replica <replica>',
-          new Option(
-            '--server <server>',
-            'a server of the group, master included, repeatable: [ID=]HOST:PORT@SITE[,priority=N][,replication=HOST:PORT][,announced=HOST:PORT]',
-          )
-            .argParser(collect(readReplica))
-            .makeOptionMandatory(),
-        ),
+        new Option(
+          '--server <server>',
+          'a server of the group, master included, repeatable: [ID=]HOST:PORT@SITE[,priority=N][,replication=HOST:PORT][,announced=HOST:PORT]',
+        )
+          .argParser(collect(readReplica))
+          .makeOptionMandatory(),
       )
       .addOption(
         new Option(

@@ -4,7 +4,7 @@
  */
 
 import { setTimeout as pause } from 'node:timers/promises';
-import { Command, Option } from 'commander';
+import { Command } from 'commander';
 import type { AlignmentPlanAnswer, AlignRequest } from '../../contract/alignment.ts';
 import type { GroupReplica } from '../../contract/groups.ts';
 import { must } from '../../core/primitives/assert.ts';
@@ -12,7 +12,6 @@ import { commandFor, commandLine } from '../../core/primitives/command-line.ts';
 import { openTable } from '../../core/primitives/unknown-values.ts';
 import { follow, isRefusedWith, orFail } from '../ask.ts';
 import { maxWaitOption } from '../duration-options.ts';
-import { formerly } from '../former-options.ts';
 import { forGroups, SCOPES } from '../group-selection.ts';
 import { collect, readPair } from '../option-values.ts';
 import { done, EXIT, type Outcome } from '../outcome.ts';
@@ -29,12 +28,7 @@ const alignCommand = () =>
     )
     .argument('<group>')
     .option('--set <name=value>', 'change a Redis setting on all servers, repeatable', collect(readPair))
-    .addOption(
-      formerly(
-        '--replica <id>',
-        new Option('--server <id>', 'change only this server, for example to set its replica-priority'),
-      ),
-    )
+    .option('--server <id>', 'change only this server, for example to set its replica-priority')
     .option('--unsafe', "accept a maxmemory below the size of the master's data")
     .option('--plan', 'only show what would change on each server')
     .addOption(

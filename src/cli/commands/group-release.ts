@@ -249,7 +249,6 @@ async function releaseToSentinels(invocation: Invocation, target: Target, plan: 
 export const groupRelease: Subcommand = (register) =>
   forGroups(register, SCOPES.any)(
     new Command('release')
-      .alias('remove')
       .description(
         "stop managing a group that no topic uses, and undo pollux's changes on its servers; the servers keep their data; try --plan first",
       )

@@ -1,14 +1,13 @@
 /** `pollux inspect`: the weekly report, at the terminal or in a file. */
 import { writeFile } from 'node:fs/promises';
 import { extname } from 'node:path';
-import { Command, Option } from 'commander';
+import { Command } from 'commander';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import { messageOf } from '../../core/primitives/error-message.ts';
 import type { ReportContent } from '../../reports/content.ts';
 import { pageHtml } from '../../reports/html.ts';
 import { pageMarkdown } from '../../reports/markdown.ts';
 import { weeklyContent } from '../../reports/weekly.ts';
-import { formerly } from '../former-options.ts';
 import { done, failed } from '../outcome.ts';
 import { type AnyCommand, addDefaultSubcommand, type Complete, type Register } from '../register.ts';
 import { pageText } from '../report-text.ts';
@@ -30,14 +29,9 @@ const report = (command: Command, register: Register): AnyCommand =>
       )
       .option('--owner <team>', 'report only the findings of this team')
       .option('--business-line <name>', 'report only the findings of this business line')
-      .addOption(
-        formerly(
-          '-o, --output <file>',
-          new Option(
-            '--out <file>',
-            'write the report to this .html, .md or .txt file; an existing file is replaced',
-          ),
-        ),
+      .option(
+        '--out <file>',
+        'write the report to this .html, .md or .txt file; an existing file is replaced',
       ),
     async ({ ask, cluster, paint }, { options: { owner, businessLine, out: output } }) => {
       const render = RENDERERS.get(extname(output ?? '').toLowerCase());

@@ -4,7 +4,6 @@
  */
 
 import { setTimeout as pause } from 'node:timers/promises';
-import { Option } from 'commander';
 import type { MovePlan } from '../../contract/endpoints.ts';
 import type { FailoverPlanAnswer } from '../../contract/forced-failover.ts';
 import type { HistoryRecordAnswer } from '../../contract/history.ts';
@@ -12,7 +11,6 @@ import { commandLine } from '../../core/primitives/command-line.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
 import { follow, orFail } from '../ask.ts';
 import { maxWaitOption } from '../duration-options.ts';
-import { formerly } from '../former-options.ts';
 import { forGroups, SCOPES } from '../group-selection.ts';
 import { done, EXIT, neverShown, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation } from '../register.ts';
@@ -247,15 +245,7 @@ export const acknowledge: Complete = (command, register) =>
   forGroups(register, SCOPES.managed)(
     command
       .argument('<group>')
-      .addOption(
-        formerly(
-          '--note <text>',
-          new Option(
-            '--reason <text>',
-            'what you found out about the failover, which is kept in the history',
-          ),
-        ),
-      ),
+      .option('--reason <text>', 'what you found out about the failover, which is kept in the history'),
     async ({ ask, cluster }, { positionals: [group], options: { reason: note = '' } }) => {
       const answer = await ask(`acknowledging the last failover of ${group}`, 'groupAcknowledge', {
         parameters: { group },

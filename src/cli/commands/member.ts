@@ -207,7 +207,6 @@ const configOption = () =>
 const waitOption = () =>
   optionalMaxWait(
     'wait up to this long until the node has started, caught up and become a voter (default: do not wait)',
-    '--wait <seconds>',
   );
 
 const termsOf = ({ plan, allowOneSite }: Terms) => ({

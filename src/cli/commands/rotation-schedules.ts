@@ -66,7 +66,6 @@ const setSchedule: Subcommand = (register) =>
   register(
     extend(
       new Command('set')
-        .alias('add')
         .description('add a schedule for rotations, or replace the schedule of the same name')
         .argument('<name>', 'the name of the schedule')
         .requiredOption(

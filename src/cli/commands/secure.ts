@@ -8,8 +8,7 @@ import { Command, CommanderError, Option } from 'commander';
 import { type Document, isMap, isSeq } from 'yaml';
 import { messageOf } from '../../core/primitives/error-message.ts';
 import { usage } from '../connection.ts';
-import { readDurationIn, readUnits } from '../duration-options.ts';
-import { formerly } from '../former-options.ts';
+import { readDurationIn } from '../duration-options.ts';
 import { openNodeFile, saveNodeFile } from '../node-file.ts';
 import { collect } from '../option-values.ts';
 import { done, type Outcome } from '../outcome.ts';
@@ -65,13 +64,9 @@ const authority: Subcommand = (register) =>
   );
 
 const validForOption = () =>
-  formerly(
-    '--days <count>',
-    new Option('--valid-for <duration>', 'how long the certificate is valid')
-      .argParser(readDurationIn(DAY_MS, AUTHORITY_DAYS * DAY_MS))
-      .default(CERTIFICATE_DAYS * DAY_MS, `${CERTIFICATE_DAYS}d`),
-    readUnits(DAY_MS, 1),
-  );
+  new Option('--valid-for <duration>', 'how long the certificate is valid')
+    .argParser(readDurationIn(DAY_MS, AUTHORITY_DAYS * DAY_MS))
+    .default(CERTIFICATE_DAYS * DAY_MS, `${CERTIFICATE_DAYS}d`);
 
 const certificate: Subcommand = (register) =>
   register(

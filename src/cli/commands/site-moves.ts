@@ -22,8 +22,7 @@ import { exactDuration } from '../../core/primitives/quantities.ts';
 import { unknownValueText } from '../../core/primitives/unknown-values.ts';
 import type { AdminFailure } from '../../sdk/admin-client.ts';
 import { follow } from '../ask.ts';
-import { maxWaitOption, readDurationIn, readUnits } from '../duration-options.ts';
-import { formerly } from '../former-options.ts';
+import { maxWaitOption, readDurationIn } from '../duration-options.ts';
 import { readCount } from '../option-values.ts';
 import { done, EXIT, failed, neverShown, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation, OptionsOf } from '../register.ts';
@@ -326,16 +325,12 @@ Groups that you name are moved regardless of their rule. After a failover, name 
 const HEALTHY_MS = 10_000;
 
 const healthyOption = () =>
-  formerly(
-    '--healthy-seconds <seconds>',
-    new Option(
-      '--healthy <duration>',
-      "how long a group's servers in the IDC must be healthy before its master returns",
-    )
-      .argParser(readDurationIn(0, LIMITS.returnAfterMs))
-      .default(HEALTHY_MS, exactDuration(HEALTHY_MS)),
-    readUnits(1_000, 0),
-  );
+  new Option(
+    '--healthy <duration>',
+    "how long a group's servers in the IDC must be healthy before its master returns",
+  )
+    .argParser(readDurationIn(0, LIMITS.returnAfterMs))
+    .default(HEALTHY_MS, exactDuration(HEALTHY_MS));
 
 export const returnTo: Complete = (command, register) =>
   register(
@@ -403,16 +398,12 @@ const ruleCommand = (command: Command) =>
       new Option('--prefer <idc>', 'the IDC in which masters should run').conflicts(['remove', 'list']),
     )
     .addOption(
-      formerly(
-        '--after-seconds <seconds>',
-        new Option(
-          '--after <duration>',
-          'move masters back automatically once the preferred IDC has been healthy for this long, such as 10m',
-        )
-          .argParser(readDurationIn(LIMITS.returnAfterAtLeastMs, LIMITS.returnAfterMs))
-          .conflicts(['remove', 'list']),
-        readUnits(1_000, 1),
-      ),
+      new Option(
+        '--after <duration>',
+        'move masters back automatically once the preferred IDC has been healthy for this long, such as 10m',
+      )
+        .argParser(readDurationIn(LIMITS.returnAfterAtLeastMs, LIMITS.returnAfterMs))
+        .conflicts(['remove', 'list']),
     )
     .addOption(new Option('--remove', 'remove the rule').conflicts('list'))
     .option('--list', 'only list the rules');

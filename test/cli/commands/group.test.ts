@@ -4,14 +4,14 @@ import { json } from '../../sdk/fake-node.ts';
 import { detail, summary } from '../fixtures.ts';
 import { runAgainst } from '../run-against.ts';
 
-/** A node of an older release, which has no plan of a release. */
-const olderNode = ({ method, url }: { readonly method: string; readonly url: URL }) =>
+/** A node that returns no record of the group's release. */
+const withoutRecord = ({ method, url }: { readonly method: string; readonly url: URL }) =>
   url.pathname.endsWith('/release')
-    ? json({ error: { code: 'unknownPath', message: 'no such path' } }, 404)
+    ? json({ error: { code: 'unknownGroup', message: 'no such group' } }, 404)
     : json(method === 'GET' ? detail : { kind: 'committed', index: 9 });
 
 test('pollux group release --plan says what changes on each server, and how Sentinels are told, and asks for nothing', async () => {
-  const said = await runAgainst(olderNode, ['group', 'release', 'orders-a', '--plan']);
+  const said = await runAgainst(withoutRecord, ['group', 'release', 'orders-a', '--plan']);
   assert.equal(said.exit, 0, said.stderr);
   assert.deepEqual(
     said.requests.map(({ method }) => method),
@@ -47,16 +47,14 @@ test('what no Sentinel could watch is not told to one, and a fenced server is no
   }
 });
 
-test('without --plan the group is removed, by either name', async () => {
-  for (const word of ['release', 'remove']) {
-    const said = await runAgainst(olderNode, ['group', word, 'orders-a']);
-    assert.equal(said.exit, 0, said.stderr);
-    assert.match(said.stdout, /within seconds those of its servers that answer are ordinary ones/);
-    assert.deepEqual(
-      said.requests.map(({ method, url }) => `${method} ${url.pathname}`),
-      ['GET /v1/groups/orders-a', 'DELETE /v1/groups/orders-a', 'GET /v1/groups/orders-a/release'],
-    );
-  }
+test('without --plan the group is removed', async () => {
+  const said = await runAgainst(withoutRecord, ['group', 'release', 'orders-a']);
+  assert.equal(said.exit, 0, said.stderr);
+  assert.match(said.stdout, /within seconds those of its servers that answer are ordinary ones/);
+  assert.deepEqual(
+    said.requests.map(({ method, url }) => `${method} ${url.pathname}`),
+    ['GET /v1/groups/orders-a', 'DELETE /v1/groups/orders-a', 'GET /v1/groups/orders-a/release'],
+  );
 });
 
 test('a refusal ends the work on its group only, and --keep-going goes on to the next group', async () => {

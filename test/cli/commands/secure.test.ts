@@ -61,8 +61,8 @@ test('an authority is never overwritten, and a renewal keeps the names that were
   assert.equal(statSync(join(directory, 'pollux-a.key')).mode & 0o777, 0o600);
 });
 
-test('a certificate is valid for as long as --valid-for or the former --days says', async () => {
-  for (const [days, ...option] of [['820'], ['28', '--valid-for', '4w'], ['30', '--days', '30']]) {
+test('a certificate is valid for as long as --valid-for says', async () => {
+  for (const [days, ...option] of [['820'], ['28', '--valid-for', '4w']]) {
     assert.equal((await certify(...option)).code, 0);
     const { validTo } = new X509Certificate(readFileSync(join(directory, 'pollux-a.pem')));
     assert.equal(Math.round((Date.parse(validTo) - Date.now()) / 86_400_000), Number(days));
