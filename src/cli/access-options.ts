@@ -103,7 +103,7 @@ export const readAccess = async (options: AccessOptions): Promise<AccessRequest>
   ...(await readTls(options)),
 });
 
-/** Leaves out an empty `access`, because nodes of earlier releases refuse unknown fields. */
+/** The field `access` of a request, which is left out if no option has set a part of it. */
 export const accessField = (access: AccessRequest) => (Object.keys(access).length === 0 ? {} : { access });
 
 /** Redis writes the bytes of a text that is not ASCII as `\xNN` escapes, so lines are split as bytes. */

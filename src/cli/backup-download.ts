@@ -5,6 +5,7 @@ import { errorAnswerSchema } from '../contract/errors.ts';
 import { withOpenEnumerations } from '../contract/open-enumerations.ts';
 import { messageOf } from '../core/primitives/error-message.ts';
 import type { AdminAnswer, AdminClientOptions, AdminFailure } from '../sdk/admin-client.ts';
+import { withUpgradeStep } from '../sdk/older-node.ts';
 
 type Consume<Value> = (chunks: AsyncIterable<Uint8Array>) => Promise<Value>;
 
@@ -24,7 +25,7 @@ async function refusalOf(
   try {
     const answer: unknown = JSON.parse(text.toString());
     const { code, message } = withOpenEnumerations(errorAnswerSchema).parse(answer).error;
-    return { kind: 'refused', refusal: { code, message }, node };
+    return { kind: 'refused', refusal: withUpgradeStep({ code, message }), node };
   } catch {
     throw new Error(`status ${status}`);
   }

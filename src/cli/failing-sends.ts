@@ -12,7 +12,7 @@ export async function failingSendsText(
   const answer = await client.call('alertList', { query: {} });
   const warnings = (answer.ok ? answer.value.alerts : [])
     .filter(
-      ({ name, subject }) => name === 'sendsFail' && isShown(subject?.cluster ?? '', subject?.topic ?? ''),
+      ({ name, subject }) => name === 'sendsFail' && isShown(subject.cluster ?? '', subject.topic ?? ''),
     )
     .map(({ message }) => `${paint.warning('warning:')} ${message}`);
   return warnings.length === 0 ? '' : `${lineList(warnings)}\n\n`;

@@ -39,7 +39,7 @@ export const withSelection = (command: Command, scope: Scope) =>
 export const isSelecting = ({ all, label }: Selection): boolean => all === true || label !== undefined;
 
 export const hasLabels = (
-  { labels = {} }: { readonly labels?: Record<string, string> | undefined },
+  { labels }: { readonly labels: Record<string, string> },
   wanted: readonly Pair[] = [],
 ): boolean => wanted.every(([name, value]) => labels[name] === value);
 

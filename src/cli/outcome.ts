@@ -80,7 +80,6 @@ const NEXT_STEPS: Readonly<Record<string, string>> = {
   unprovable:
     "bring a missing server back, or run the command that the message ends with; 'pollux group show GROUP' shows which servers answered",
   majorityAtRisk: "'pollux member list' shows which nodes are up",
-  unknownPath: 'the node that was asked runs an older release; --node chooses another one',
   noLeader: "'pollux status' against each node shows who is up; two of three nodes are needed",
 };
 

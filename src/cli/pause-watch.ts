@@ -146,7 +146,7 @@ export class PauseWatch {
       .filter(
         ({ session, member }) => !heard.has(session) && (scope.kind !== 'member' || scope.member === member),
       );
-    // Anybody can forge the session report of an SDK before 0.2.0. So a member counts as paused only once Redis, too,
+    // Anybody can forge the report of a session without a secret. So a member counts as paused only once Redis, too,
     // shows that it owns no queue.
     const paused = new Set(members.filter((member) => covers(scope, member)).map(({ session }) => session));
     const owning = onStreams.flatMap(({ readers }) => readers).filter(({ session }) => paused.has(session));
@@ -156,9 +156,9 @@ export class PauseWatch {
           ? `queues are owned by ${namesOf(unheard)}, not connected to pollux`
           : `queues are still owned by ${namesOf(owning)}`,
       );
-    const older = members.filter((member) => member.session === null && covers(scope, member));
-    if (older.length > 0) {
-      const why = `the older SDK of ${namesOf(older)} reports no handlers`;
+    const polling = members.filter((member) => member.session === null && covers(scope, member));
+    if (polling.length > 0) {
+      const why = `no session reports the handlers of ${namesOf(polling)}`;
       // Pending entries indicate running handlers only if the whole group is paused, so that no other member reads.
       if (scope.kind !== 'group' || problems.length > 0)
         return {

@@ -25,10 +25,7 @@ export const inChange = (setting: Setting | undefined): number | null | undefine
 export const inDeclaration = (setting: Setting | undefined): number | undefined =>
   inChange(setting) ?? undefined;
 
-/**
- * Returns `values`, or undefined if none is set, so that the request omits the field. Nodes of older releases refuse a
- * field that they do not know, even an empty one.
- */
+/** Returns `values`, or undefined if none is set, so that the request omits the field. */
 export const ifAnySet = <Values extends object>(values: Values): Values | undefined =>
   Object.values(values).some((value) => value !== undefined) ? values : undefined;
 

@@ -1,6 +1,6 @@
 /** How values are worded for people. Times are UTC, so that the pages of two operators agree. */
 
-import { type NestedAlert, nameAndSeverity, nestByCause, subjectDetail } from '../contract/alert-fields.ts';
+import { type NestedAlert, nestByCause, subjectDetail } from '../contract/alert-fields.ts';
 import type { AlertAnswer } from '../contract/alerts.ts';
 import type { ProbeOutcomeAnswer } from '../contract/evidence.ts';
 import type { GroupPhaseAnswer, GroupSummary } from '../contract/groups.ts';
@@ -118,13 +118,12 @@ export function severityText(paint: Paint, severity: Severity): string {
 }
 
 function placeOf({ node, subject, cluster, group }: AlertAnswer): string {
-  if (subject?.idc !== undefined) return `IDC ${subject.idc}`;
-  return node === undefined ? `${subject?.cluster ?? cluster}/${group}` : `node ${node}`;
+  if (subject.idc !== undefined) return `IDC ${subject.idc}`;
+  return node === undefined ? `${subject.cluster ?? cluster}/${group}` : `node ${node}`;
 }
 
 function alertText(paint: Paint, alert: AlertAnswer): string {
-  const { name, severity } = nameAndSeverity(alert);
-  const { owner, silenced } = alert;
+  const { name, severity, owner, silenced } = alert;
   const details = [subjectDetail(alert), owner && `owner ${owner}`, silenced && 'silenced'];
   const detail = oneLine(details.filter(Boolean).join(', '));
   const head = `${placeOf(alert)} ${name} since ${timeText(alert.sinceWallMs)} (${severityText(paint, severity)}${detail && `, ${detail}`})`;
@@ -150,14 +149,11 @@ export function alertSummary(paint: Paint, { alert, consequences }: NestedAlert)
   const inFull = consequences.filter(({ severity }) => severity === 'critical').slice(0, CONSEQUENCES_SHOWN);
   const byKind = groupBy(
     consequences.filter((one) => !inFull.includes(one)),
-    (one) => {
-      const { name, severity } = nameAndSeverity(one);
-      return `${name} (${severityText(paint, severity)})`;
-    },
+    ({ name, severity }) => `${name} (${severityText(paint, severity)})`,
   );
   const lines = inFull.map((one) => alertText(paint, one));
   for (const [kind, alike] of byKind) {
-    const subjects = alike.map((one) => one.subject?.server ?? placeOf(one));
+    const subjects = alike.map((one) => one.subject.server ?? placeOf(one));
     lines.push(`${kind}: ${oneLine(firstNames(subjects.sort(), CONSEQUENCES_SHOWN))}`);
   }
   return [alertText(paint, alert), ...lines.map(beneath)].join('\n');

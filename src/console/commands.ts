@@ -55,7 +55,7 @@ export const topicOfDeadLetters = ({ name, message }: AlertAnswer): string | und
 
 /** Returns the commands in an alert's message. If it has none, returns the command that shows the alert's subject. */
 export function commandsOfAlert(alert: AlertAnswer, isBrokerSet: boolean): string[] {
-  const { application, cluster, topic = topicOfDeadLetters(alert), consumerGroup } = alert.subject ?? {};
+  const { application, cluster, topic = topicOfDeadLetters(alert), consumerGroup } = alert.subject;
   const named = commandsIn(alert.message, [alert.group, topic ?? [], consumerGroup ?? []].flat());
   if (named.length > 0) return named;
   if (application !== undefined) return [commandLine('application show', [application], { cluster })];

@@ -1,5 +1,4 @@
 /** The one sentence that answers: is everything all right, and if not, what is being done? */
-import { nameAndSeverity } from '../contract/alert-fields.ts';
 import type { PulseFrame, PulseGroup, PulseServer } from '../contract/pulse.ts';
 import type { StopAnswer } from '../contract/stops.ts';
 import { SEVERITIES } from '../core/alerts/catalogue.ts';
@@ -229,7 +228,6 @@ function riskText({ name, nextFailure }: PulseGroup): string {
 /** The headline for alerts that no group's row shows: those about nodes, applications and external clusters. */
 function otherAlerts({ health, alerts, sums }: PulseFrame): Headline {
   const raised = alerts
-    .map((alert) => ({ ...alert, ...nameAndSeverity(alert) }))
     .filter(({ severity }) => severity !== 'notice')
     .sort((one, other) => SEVERITIES.indexOf(one.severity) - SEVERITIES.indexOf(other.severity));
   const found = { tone: toneOfLevel(health.level), link: ALERTS_LINK };
@@ -238,7 +236,7 @@ function otherAlerts({ health, alerts, sums }: PulseFrame): Headline {
   const names = [...new Set(raised.map(({ group }) => group))].sort(byName);
   // The frame lists only the first alerts, and the others may be about anything.
   const isComplete = sums.alerts <= alerts.length;
-  const isOfApplications = isComplete && raised.every(({ subject }) => subject?.kind === 'application');
+  const isOfApplications = isComplete && raised.every(({ subject }) => subject.kind === 'application');
   const isOne = isComplete && names.length === 1;
   const kind = isOfApplications ? `Application${isOne ? '' : 's'} ` : '';
   const named = listed(isComplete ? names : [...names.slice(0, 2), 'others']);

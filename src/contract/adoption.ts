@@ -72,18 +72,16 @@ const adoptionRequestSchema = groupDeclarationSchema
 const adoptionSchema = z.object({
   group: knownNameSchema,
   /** The name under which clients ask the Sentinel listener for this group. */
-  masterName: z.string().optional(),
+  masterName: z.string(),
   /** Each setting of the Sentinels, and what pollux turns it into. */
-  settings: z
-    .array(
-      z.object({
-        name: z.string(),
-        /** The values that the Sentinels report for the setting: several if they disagree, none if none reports it. */
-        values: z.array(z.object({ value: z.string(), sentinels: z.array(z.string()) })),
-        becomes: z.string(),
-      }),
-    )
-    .optional(),
+  settings: z.array(
+    z.object({
+      name: z.string(),
+      /** The values that the Sentinels report for the setting: several if they disagree, none if none reports it. */
+      values: z.array(z.object({ value: z.string(), sentinels: z.array(z.string()) })),
+      becomes: z.string(),
+    }),
+  ),
   policy: writePolicySchema,
   onShortage: onShortageSchema,
   /** The address of the current master. */

@@ -1,24 +1,13 @@
-/** Reads the fields of an alert from any release, for the command line and the console. This file loads no schema. */
-import { entryOf, type Severity } from '../core/alerts/catalogue.ts';
-import { nameOfReleased } from '../core/alerts/released.ts';
+/** Reads the fields of an alert, for the command line and the console. This file loads no schema. */
 import { groupBy } from '../core/primitives/lists.ts';
 import type { AlertAnswer } from './alerts.ts';
-
-export function nameAndSeverity(alert: AlertAnswer): { readonly name: string; readonly severity: Severity } {
-  const { name = nameOfReleased(alert), severity = entryOf(name)?.severity ?? 'warning' } = alert;
-  return { name, severity };
-}
-
-/** Whether the alert is about this server. Nodes before 0.2.0 send no subject, and begin the message with the server. */
-export const isAboutServer = ({ subject, message }: AlertAnswer, id: string): boolean =>
-  subject === undefined ? message.startsWith(`${id} (`) : subject.server === id;
 
 /**
  * Names the server, topic, consumer group or application that an alert is about, such as `topic orders`. Empty for an
  * alert about a whole group or a node.
  */
 export function subjectDetail(alert: AlertAnswer): string {
-  const { server, topic, consumerGroup, application = alert.application } = alert.subject ?? {};
+  const { server, topic, consumerGroup, application = alert.application } = alert.subject;
   const parts = { server, topic, 'consumer group': consumerGroup, application };
   return Object.entries(parts)
     .flatMap(([kind, name]) => (name === undefined ? [] : `${kind} ${name}`))
@@ -35,6 +24,6 @@ export function nestByCause(alerts: readonly AlertAnswer[]): NestedAlert[] {
   );
   return (byCause.get(null) ?? []).map((alert) => ({
     alert,
-    consequences: byCause.get(alert.id ?? '') ?? [],
+    consequences: byCause.get(alert.id) ?? [],
   }));
 }

@@ -1,4 +1,4 @@
-/** Schemas of alerts. Nodes before 0.2.0 omit the fields `id`, `name`, `severity` and `subject`. */
+/** Schemas of alerts. */
 import { z } from 'zod';
 import { SEVERITIES } from '../core/alerts/catalogue.ts';
 import { ALERT_CODES } from '../core/alerts/released.ts';
@@ -24,11 +24,11 @@ export const alertSchema = z.object({
    * The alert's id. It is derived from `name` and `subject`, so it is the same on every node and each time that the
    * alert is raised.
    */
-  id: z.string().optional(),
+  id: z.string(),
   /** The kind of alert. A name keeps its meaning across releases, and later releases add further names. */
-  name: z.string().optional(),
-  severity: z.enum(SEVERITIES).optional(),
-  subject: subjectSchema.optional(),
+  name: z.string(),
+  severity: z.enum(SEVERITIES),
+  subject: subjectSchema,
   cluster: knownNameSchema,
   group: knownNameSchema,
   /**

@@ -109,10 +109,7 @@ const brokerSchema = z.object({
   haAddress: z.string().nullable(),
   site: knownNameSchema.nullable(),
   role: z.enum(['master', 'inSync', 'outside', 'registered']),
-  /**
-   * Whether the broker's heartbeats show the running plug-in. Omitted if the tier cannot record that: below feature level
-   * 10, and for a broker without an id.
-   */
+  /** Whether the broker's heartbeats show the running plug-in. Omitted for a broker without an id. */
   hasPlugIn: z.boolean().optional(),
   /** The broker's own setting. Omitted while it is unknown. */
   minInSyncReplicas: countSchema.optional(),

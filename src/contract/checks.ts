@@ -11,8 +11,8 @@ const machineSchema = z.object({
   /** The free space of the data directory's file system. */
   freeBytes: z.number().nullable(),
   writesBackups: z.boolean(),
-  /** Whether the configuration names the operators' webhook. Nodes before 0.6.0 leave the field out. */
-  hasOperatorsWebhook: z.boolean().optional(),
+  /** Whether the configuration names the operators' webhook. */
+  hasOperatorsWebhook: z.boolean(),
 });
 export type MachineAnswer = z.infer<typeof machineSchema>;
 

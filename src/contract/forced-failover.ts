@@ -69,7 +69,7 @@ export const forcedFailoverEndpoints = {
       unsafe: z.enum(['true', 'false']).default('false'),
     }),
     body: null,
-    /** `finding` says which writes the server loses. Nodes before 0.6.0 leave it out. */
-    answer: committedSchema.extend({ finding: writesFindingSchema.optional() }),
+    /** `finding` says which writes the server loses. */
+    answer: committedSchema.extend({ finding: writesFindingSchema }),
   },
 } as const satisfies Record<string, EndpointEntry>;

@@ -104,8 +104,8 @@ export const inspectionSchema = z.object({
 export const survivalRowSchema = z.object({
   failure: z.string(),
   outcome: z.enum(['zeroLoss', 'writesGoOn', 'shortage', 'stop', 'loss']),
-  /** Whether no write is acknowledged after this failure. Nodes of 0.5.0 and older leave it out. */
-  writesStop: z.boolean().optional(),
+  /** Whether no write is acknowledged after this failure. */
+  writesStop: z.boolean(),
   detail: z.string(),
 });
 
@@ -130,7 +130,7 @@ export const groupPlanSchema = z.object({
   ),
   problems: z.array(planFindingSchema),
   /** Findings that an operator should know, but that do not prevent adding the group. */
-  warnings: z.array(planFindingSchema).optional(),
+  warnings: z.array(planFindingSchema),
   survives: z.array(survivalRowSchema),
   waitCount: countSchema,
 });
@@ -323,7 +323,7 @@ export const groupDetailSchema = groupSummarySchema.extend({
 });
 
 export const groupListAnswerSchema = z.object({
-  groups: z.array(groupSummarySchema.extend({ labels: z.record(z.string(), z.string()).optional() })),
+  groups: z.array(groupSummarySchema.extend({ labels: z.record(z.string(), z.string()) })),
   stale: z.boolean(),
   next: nextPageSchema,
 });

@@ -10,8 +10,8 @@ import { stopSchema } from './stops.ts';
 export const nodeStatusSchema = z.object({
   node: knownNameSchema,
   site: knownNameSchema,
-  /** The version of pollux on this node. Nodes of 0.1.0 may omit it. */
-  version: z.string().optional(),
+  /** The version of pollux on this node. */
+  version: z.string(),
   role: z.enum(['follower', 'preCandidate', 'candidate', 'leader']),
   term: countSchema,
   leader: knownNameSchema.nullable(),
@@ -58,7 +58,7 @@ export const nodeSchema = z.object({
   leader: z.boolean(),
   /** True for a node that was added or replaced, and does not vote yet. */
   learner: z.boolean().optional(),
-  /** The node's health. Answers from earlier releases omit it. */
+  /** The node's health. Absent while the answering node has no view of that node. */
   health: z.object({ ...healthShape, lagEntries: countSchema.nullable() }).optional(),
 });
 
@@ -126,28 +126,22 @@ export const statusAnswerSchema = z.object({
   recovery: recoverySchema,
   /** Counts of the RocketMQ broker sets that use pollux as their Controller. */
   brokerSets: brokerSetCountsSchema,
-  /**
-   * The access limits of the answering node's RocketMQ listener; null if it has no such listener. Nodes of 0.1.0 may
-   * omit it.
-   */
-  rocketmqAccess: rocketmqAccessSchema.nullable().optional(),
-  /** The gaps of the answering node. Earlier releases omit them. */
-  securityGaps: securityGapsSchema.optional(),
+  /** The access limits of the answering node's RocketMQ listener; null if it has no such listener. */
+  rocketmqAccess: rocketmqAccessSchema.nullable(),
+  /** The gaps of the answering node. */
+  securityGaps: securityGapsSchema,
   /**
    * This node's alerts about nodes and the leader's alerts, most severe first. A follower has the leader's first 256.
    */
   alerts: z.array(alertSchema),
-  /**
-   * The overall health. `critical`: writes are stalled somewhere, or no failover is possible. Earlier releases omit
-   * `health`, `servers` and `leftOut`.
-   */
-  health: tierHealthSchema.optional(),
+  /** The overall health. `critical`: writes are stalled somewhere, or no failover is possible. */
+  health: tierHealthSchema,
   /** The health without the alerts that belong to applications. It is absent while there is no such alert. */
   healthWithoutOwners: tierHealthSchema.optional(),
   /** The Redis servers and brokers with their health, those with a problem first. */
-  servers: z.array(serverSchema).optional(),
+  servers: z.array(serverSchema),
   /** The number of servers and alerts that did not fit into their lists. */
-  leftOut: z.object({ servers: countSchema, alerts: countSchema }).optional(),
+  leftOut: z.object({ servers: countSchema, alerts: countSchema }),
   stops: z.array(stopSchema),
 });
 

@@ -68,9 +68,9 @@ export const tailAnswerSchema = z.object({
     .nullable(),
   /**
    * A finding for each retained server, and for the latest former masters whose unreplicated writes are not known to be
-   * saved. An empty list says that the history knows no such writes. Nodes before 0.6.0 leave the field out.
+   * saved. An empty list says that the history knows no such writes.
    */
-  findings: z.array(writesFindingSchema.extend({ retained: z.boolean() })).optional(),
+  findings: z.array(writesFindingSchema.extend({ retained: z.boolean() })),
 });
 
 export type TailAnswer = z.infer<typeof tailAnswerSchema>;

@@ -30,8 +30,7 @@ const tokenListAnswerSchema = z.object({
       createdWallMs: wallMsSchema,
       /** True for the token that authorized this request. */
       own: z.boolean(),
-      /** Earlier releases omit it. All their tokens are admins'. */
-      grant: z.object(grantShape).optional(),
+      grant: z.object(grantShape),
     }),
   ),
 });

@@ -160,8 +160,8 @@ const whatIfAnswerSchema = z.object({
     failure: z.enum(FAILURE_KINDS),
     text: z.string(),
     command: z.string(),
-    /** Whether the failure is that of a master. Nodes before 0.3.0 omit this, and begin such a `text` with `master`. */
-    isMaster: z.boolean().optional(),
+    /** Whether the failure is that of a master. */
+    isMaster: z.boolean(),
   }),
   /**
    * `ok`: all groups recover by themselves without loss. `critical`: some do not, or the pollux nodes lose their Raft

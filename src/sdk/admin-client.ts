@@ -18,6 +18,7 @@ import { assert, must } from '../core/primitives/assert.ts';
 import type { Refusal } from '../core/primitives/refusal.ts';
 import { SDK_LIMITS } from './limits.ts';
 import { type AnswerSchema, askNode, requestPartsOf } from './node-http.ts';
+import { UPGRADE_STEP, withUpgradeStep } from './older-node.ts';
 import { isChange, type RequestParts, requestLineOf } from './request-lines.ts';
 
 export type AdminClientOptions = {
@@ -120,12 +121,13 @@ export class AdminClient {
       if (asked.kind === 'refused') {
         // That the witness reads no messages must not hide why a node in an IDC has refused.
         if (refusal === null || asked.refusal.code !== 'witnessNode')
-          refusal = { refusal: asked.refusal, node };
+          refusal = { refusal: withUpgradeStep(asked.refusal), node };
         if (!TRY_ANOTHER_NODE.has(asked.refusal.code)) break;
       } else {
-        details.push(asked.detail);
+        const detail = asked.isMalformed ? `${asked.detail}. ${UPGRADE_STEP}` : asked.detail;
+        details.push(detail);
         if (isChange(name) && asked.mayHaveActed) {
-          return { ok: false, failure: { kind: 'outcomeUnknown', detail: asked.detail } };
+          return { ok: false, failure: { kind: 'outcomeUnknown', detail } };
         }
       }
     }

@@ -43,8 +43,14 @@ export type NodeQuestion<Answer> = {
 export type NodeResponse<Answer> =
   | { readonly kind: 'answered'; readonly answer: Answer }
   | { readonly kind: 'refused'; readonly refusal: Refusal }
-  /** `mayHaveActed`: the request may have reached the node, so a change may have been made. */
-  | { readonly kind: 'unreachable'; readonly detail: string; readonly mayHaveActed: boolean };
+  | {
+      readonly kind: 'unreachable';
+      readonly detail: string;
+      /** The request may have reached the node, so a change may have been made. */
+      readonly mayHaveActed: boolean;
+      /** The node has answered with JSON that the schema refuses. */
+      readonly isMalformed?: true;
+    };
 
 /** Failures to connect: nothing was sent. */
 const NEVER_SENT = new Set([
@@ -101,8 +107,8 @@ export async function askNode<Answer>(
   question: NodeQuestion<Answer>,
 ): Promise<NodeResponse<Answer>> {
   const { method, path, body, schema, timeoutMs, headers, fetch = resolvingFetch } = question;
-  const unreachable = (detail: string, mayHaveActed = true): NodeResponse<Answer> => ({
-    kind: 'unreachable',
+  const unreachable = (detail: string, mayHaveActed = true) => ({
+    kind: 'unreachable' as const,
     detail: `${node}: ${detail}`,
     mayHaveActed,
   });
@@ -133,7 +139,8 @@ export async function askNode<Answer>(
     if (answer.success) return { kind: 'answered', answer: answer.data };
     const [issue] = answer.error.issues;
     const field = issue?.path?.join('.');
-    return unreachable(`unexpected answer, ${field ? `${field}: ` : ''}${issue?.message ?? 'no detail'}`);
+    const detail = `unexpected answer, ${field ? `${field}: ` : ''}${issue?.message ?? 'no detail'}`;
+    return { ...unreachable(detail), isMalformed: true };
   } catch (error) {
     if (describe(error) === 'bad port')
       return unreachable(blockedPortMessage(Number(new URL(node).port)), false);

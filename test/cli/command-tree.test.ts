@@ -220,7 +220,7 @@ test('every command line in the manual is in the visible tree', async () => {
         .trim()
         .split(/ +/)
         .map((word) => word.replace(/=.*/, ''));
-      const isCommand = subcommandOf(program, words[0]) !== undefined || FORMER_NAMES.has(words[0]);
+      const isCommand = subcommandOf(program, words[0]) !== undefined || FORMER_NAMES.has(words[0] ?? '');
       const flaw = isCommand ? flawOf(words) : null;
       if (flaw !== null) flaws.push(`${file}: ${flaw}`);
     }

@@ -98,6 +98,10 @@ export const detail: GroupDetail = {
   labels: { tier: 's1' },
   alerts: [
     {
+      id: 'alert-1',
+      name: 'held',
+      severity: 'warning',
+      subject: { kind: 'group', cluster: 'default', group: 'orders-a' },
       cluster: 'default',
       group: 'orders-a',
       code: 'held',
@@ -107,6 +111,9 @@ export const detail: GroupDetail = {
   ],
   stale: false,
 };
+
+/** A group as `groupList` returns it. */
+export const listed = { ...summary, labels: {} };
 
 export const plan: GroupPlanAnswer = {
   fit: true,
@@ -138,9 +145,20 @@ export const plan: GroupPlanAnswer = {
     },
   ],
   problems: [],
+  warnings: [],
   survives: [
-    { failure: 'master', outcome: 'zeroLoss', detail: '1 of 1 slaves must be read, orders-a-2 can be' },
-    { failure: 'IDC idc-b', outcome: 'shortage', detail: 'acknowledged by the master alone' },
+    {
+      failure: 'master',
+      outcome: 'zeroLoss',
+      writesStop: false,
+      detail: '1 of 1 slaves must be read, orders-a-2 can be',
+    },
+    {
+      failure: 'IDC idc-b',
+      outcome: 'shortage',
+      writesStop: false,
+      detail: 'acknowledged by the master alone',
+    },
   ],
   waitCount: 1,
 };

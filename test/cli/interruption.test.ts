@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { type FakeAnswer, json, startFakeNode } from '../sdk/fake-node.ts';
 import { eventually } from '../support/eventually.ts';
 import { type Ended, startPollux } from '../support/pollux-process.ts';
-import { detail, drillDetail, plan, summary } from './fixtures.ts';
+import { detail, drillDetail, listed, plan } from './fixtures.ts';
 import { inTurn } from './run-against.ts';
 
 async function interrupt(line: string, answers: readonly FakeAnswer[], signal = 'SIGINT'): Promise<Ended> {
@@ -27,6 +27,8 @@ const committed = json({ kind: 'committed', index: 9 });
 const drillStarted = json({ kind: 'drillStarted', drillId: 'drill-1' }, 202);
 const adoption = {
   group: 'orders-a',
+  masterName: 'orders-a',
+  settings: [],
   policy: 'any-one',
   onShortage: 'block',
   master: '127.0.0.1:7101',
@@ -84,7 +86,7 @@ const CASES: readonly (readonly [line: string, answers: readonly FakeAnswer[], s
   ],
   [
     'group password change orders-a --from-env NEW_PASSWORD',
-    [json({ groups: [summary], stale: false }), committed],
+    [json({ groups: [listed], stale: false }), committed],
     /goes on in the tier; 'pollux group password list orders-a' follows it$/,
   ],
   ['consumer-group pause billing --wait', [committed], /'pollux consumer-group resume billing' lifts that$/],

@@ -82,11 +82,11 @@ test('it waits for an owner without a session for as long as that renews its lea
   assert.match(JSON.stringify(await look('2', 20_000)), /"done".*taken for dead.*m2/);
 });
 
-test('the handlers of an older SDK are known to have ended only when nothing of the whole group is pending', async () => {
-  const older = clientsOf(memberOf('m1', { runningHandlers: null }, { session: null }));
-  assert.equal((await watching()(older, backlogsOf({ pending: 1 })).drained(0)).kind, 'waiting');
-  assert.equal((await watching()(older).drained(0)).kind, 'done');
-  assert.equal((await watching({ kind: 'member', member: 'm1' })(older).drained(0)).kind, 'unknowable');
+test('the handlers of a member without a session are known to have ended only when nothing of the whole group is pending', async () => {
+  const polling = clientsOf(memberOf('m1', { runningHandlers: null }, { session: null }));
+  assert.equal((await watching()(polling, backlogsOf({ pending: 1 })).drained(0)).kind, 'waiting');
+  assert.equal((await watching()(polling).drained(0)).kind, 'done');
+  assert.equal((await watching({ kind: 'member', member: 'm1' })(polling).drained(0)).kind, 'unknowable');
 });
 
 test('it says when the pause was lifted, or covers nobody', async () => {

@@ -68,7 +68,7 @@ describe('a command line loads', () => {
     const ofCommands = async (...line: readonly string[]) =>
       [...(await loadedBy(...line))].filter((name) => name.startsWith('cli/commands/')).sort();
     assert.deepEqual(await ofCommands('--help'), []);
-    assert.deepEqual(await ofCommands('group', 'help', 'tail'), ['cli/commands/tail']);
+    assert.deepEqual(await ofCommands('help', 'lane'), ['cli/commands/lane']);
     assert.deepEqual(await ofCommands('tier', 'token', '--help'), ['cli/commands/token']);
   });
 

@@ -7,7 +7,7 @@ import { describe, it } from 'node:test';
 import { Command } from 'commander';
 import { runCli } from '../../src/cli/run.ts';
 import { json, refusal, startFakeNode } from '../sdk/fake-node.ts';
-import { summary } from './fixtures.ts';
+import { listed } from './fixtures.ts';
 import { runAgainst, runLine } from './run-against.ts';
 
 const noGroups = json({ groups: [], stale: false });
@@ -136,7 +136,7 @@ describe('--version', () => {
 
 describe('--json', () => {
   it('prints the answer as one value', async () => {
-    const answer = { groups: [summary], stale: false };
+    const answer = { groups: [listed], stale: false };
     const said = await runAgainst(() => json(answer), ['group', 'list', '--json']);
     assert.deepEqual(JSON.parse(said.stdout), answer);
     assert.equal(said.stdout.split('\n').length, 2);
@@ -202,7 +202,7 @@ describe('nodes and token', () => {
 });
 
 describe('colours', () => {
-  const answer = () => json({ groups: [summary], stale: false });
+  const answer = () => json({ groups: [listed], stale: false });
   const coloured = (text: string): boolean => text.includes('\u001b[');
 
   it('are for a terminal only, and can be declined', async () => {

@@ -12,7 +12,10 @@ describe('command lines', () => {
 
 it('the alert about an external cluster offers the command that checks that cluster', () => {
   const alert = {
+    id: 'alert-1',
     name: 'externalClusterDegraded',
+    severity: 'warning',
+    subject: { kind: 'group', cluster: 'eu', group: 'kafka-1' },
     cluster: 'eu',
     group: 'kafka-1',
     code: 'unprovable',
@@ -26,6 +29,9 @@ describe("the commands of an owner's alert", () => {
   const commands = (message: string) =>
     commandsOfAlert(
       {
+        id: 'alert-1',
+        name: 'deadLettersFound',
+        severity: 'warning',
         cluster: '(tier)',
         group: 'audit',
         code: 'unprovable',

@@ -33,6 +33,7 @@ function shown(now: PulseFrame): [text: string, detail: string] {
 }
 
 const alertOf = (name: string, about: string, subject: AlertAnswer['subject']): AlertAnswer => ({
+  id: `${name} ${about}`,
   name,
   severity: 'warning',
   subject,

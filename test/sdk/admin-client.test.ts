@@ -95,6 +95,24 @@ describe('a question', () => {
     assert.ok(!asked.ok && asked.failure.kind === 'unreachable');
     assert.match(asked.failure.details[0] ?? '', /unexpected answer, groups: .*expected array/);
   });
+
+  it('names the upgrade step only if the answer has another shape, or the endpoint is missing', async () => {
+    for (const [answer, isNamed] of [
+      [json({ groups: 'none' }), true],
+      [refusal('unknownPath', 404), true],
+      [refusal('methodNotAllowed', 405), true],
+      [refusal('unknownGroup', 404), false],
+      [json('Bad Gateway', 502), false],
+    ] as const) {
+      const client = clientOf((await nodeAnswering(answer)).url);
+      for (const asked of [await client.call('groupList', {}), await remove(client)])
+        assert.equal(
+          /before 0\.6\.0.*upgrade\.md/.test(JSON.stringify(asked)),
+          isNamed,
+          JSON.stringify(asked),
+        );
+    }
+  });
 });
 
 describe('a change', () => {

@@ -158,15 +158,12 @@ async function emptyServer({ declaration: { access } }, entry) {
   }
 }
 
-/** The command line of 0.6.0 refuses this by itself. Earlier ones only warn, and an upgrade may keep their image. */
-function refuseWriteStop(held, file) {
-  const { groups } = JSON.parse(pollux(['group', 'apply', '-', '--plan', '--json'], file));
-  const blocks = groups.some(({ warnings = [] }) =>
-    warnings.join().includes('no write will be acknowledged'),
-  );
-  if (blocks && held.waitCount !== null)
-    throw new Error(
-      "These values would stop the group's writes. Set redis.onShortage to degrade, or wait for the slaves.",
+/** A command line before 0.6.0 applies values that stop the group's writes, and only warns of that. */
+function refuseOldImage() {
+  const version = pollux(['--version']).trim();
+  if (/^0\.[0-5]\./.test(version))
+    throw new Refusal(
+      `This chart needs pollux 0.6.0 or later, but the image has ${version}. Set the value image: see docs/guides/upgrade.md.`,
     );
 }
 
@@ -174,13 +171,11 @@ function refuseWriteStop(held, file) {
 function reconcile(wanted, defaults, held, servers) {
   const file = fileOf(wanted, servers);
   const surplus = held?.replicas.filter(({ id }) => isSurplus(wanted, id)) ?? [];
-  const movesMaster = surplus.some(({ role }) => role === 'master');
-  if (movesMaster || held?.replicas.some(({ role }) => role === 'outside')) {
+  if (surplus.some(({ role }) => role === 'master')) {
     // The plan comes first, so that values which are refused move no master.
     pollux(['group', 'apply', '-', '--plan'], file);
-    refuseWriteStop(held, file);
+    moveMasterToRemainingServer(wanted, held);
   }
-  if (movesMaster) moveMasterToRemainingServer(wanted, held);
   change(['group', 'apply', '-', ...surplus.flatMap(({ id }) => ['--remove-server', id])], file);
   for (const { words } of alignCommands(wanted, differingDefaults(wanted, defaults))) change(words);
 }
@@ -265,6 +260,7 @@ async function test(wanted, defaults) {
 }
 
 try {
+  refuseOldImage();
   const wanted = groupIn(WANTED);
   await { before, after, test }[STEP](wanted, wanted === null ? [] : readDefaults());
 } catch (error) {

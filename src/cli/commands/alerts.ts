@@ -1,7 +1,6 @@
 /** `pollux alerts`: what needs an operator now, and what each alert of the catalogue means. */
 
 import { Command, Option } from 'commander';
-import { nameAndSeverity } from '../../contract/alert-fields.ts';
 import { ALERTS, type AlertEntry, entryOf, SEVERITIES, type Severity } from '../../core/alerts/catalogue.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { orFail } from '../ask.ts';
@@ -20,14 +19,13 @@ async function list(
 ): Promise<Outcome> {
   const answer = orFail(await progress.during('asking for the alerts', askForStatus(connection)));
   const { stale, node, health } = answer;
-  const leftOut = answer.leftOut?.alerts ?? 0;
+  const leftOut = answer.leftOut.alerts;
   const alerts = answer.alerts
-    .map((alert) => ({ ...alert, ...nameAndSeverity(alert) }))
     .filter((alert) => SEVERITIES.indexOf(alert.severity) <= SEVERITIES.indexOf(severity))
     .filter((alert) => owner === undefined || alert.owner === owner)
     .filter((alert) => application === undefined || alert.application === application);
   const whose = [owner && ` of the owner ${owner}`, application && ` of the application ${application}`];
-  const isUnwell = alerts.length === 0 && health !== undefined && health.level !== 'ok';
+  const isUnwell = alerts.length === 0 && health.level !== 'ok';
   const lines = [
     alerts.length === 0 ? oneLine(`no alerts${whose.join('')}`) : `${alertLines(paint, alerts)}\n`,
     alerts.length > 0 &&

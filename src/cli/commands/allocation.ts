@@ -27,7 +27,7 @@ function queuesText(queues: readonly { readonly holder: string; readonly queue: 
   return [...numbersOf].map(([holder, numbers]) => `${holder}: ${runsText(numbers)}`).join('; ');
 }
 
-type Queues = StreamPlanAnswer['queues'];
+type Queues = StreamPlanAnswer['queues'][number][];
 
 const runs = (queues: Queues): string =>
   queuesText(queues.map(({ group, queue }) => ({ holder: group, queue })));

@@ -8,7 +8,7 @@ import { setTimeout as pause } from 'node:timers/promises';
 import { type Command, Option } from 'commander';
 import { type Backup, type BackupHeader, parseBackup, storeBackup } from '../../backup/backup-file.ts';
 import { planRestore, type RestorePlan, type RestoreStep } from '../../backup/restore-plan.ts';
-import { canTestServers, judgeServerTests, stepsToTest } from '../../backup/server-tests.ts';
+import { judgeServerTests, stepsToTest } from '../../backup/server-tests.ts';
 import type { ServerTest } from '../../contract/backup.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
@@ -136,16 +136,14 @@ async function restoreFrom(invocation: Invocation, file: string, options: Option
 /** Has a node log in at the servers that the restore would take over. Returns the lines for the plan. */
 async function testServers(
   client: AdminClient,
-  { header, state }: Backup,
+  { header }: Backup,
   plan: RestorePlan,
 ): Promise<Result<readonly string[]>> {
-  const untested = (why: string) => accepted([`The steering secret was not tested, because ${why}.`]);
   const tests: ServerTest[] = [];
   for (const steps of batchesOf(stepsToTest(plan.steps))) {
-    if (!canTestServers(state)) return untested('these nodes use an older feature level');
     const answer = await client.call('restore', { body: { tierId: header.tierId, steps, testOnly: true } });
     if (!answer.ok && answer.failure.kind === 'refused' && answer.failure.refusal.code === 'notPermitted')
-      return untested('that needs a token which may restore');
+      return accepted(['The steering secret was not tested, because that needs a token which may restore.']);
     tests.push(...(orFail(answer).servers ?? []));
   }
   return tests.length === 0 ? accepted([]) : judgeServerTests(tests);

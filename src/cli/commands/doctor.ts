@@ -9,7 +9,7 @@ import { firstNames } from '../../core/primitives/lists.ts';
 import { sizeText } from '../../core/primitives/size-text.ts';
 import { openTable } from '../../core/primitives/unknown-values.ts';
 import { AdminClient } from '../../sdk/admin-client.ts';
-import { isRefusedWith, orFail } from '../ask.ts';
+import { orFail } from '../ask.ts';
 import { askForStatus } from '../ask-for-status.ts';
 import { done, EXIT, failureText, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation } from '../register.ts';
@@ -136,11 +136,7 @@ function reachFindings({ node, unreached, examples }: NodeChecks): Finding[] {
 function unreadCertificates(nodes: readonly NodeChecks[]): Finding[] {
   const [ofLeader] = nodes.flatMap(({ serverCertificates }) => serverCertificates ?? []);
   if (ofLeader === undefined)
-    return [
-      advice(
-        'Not checked on Redis servers and brokers, because the leader is missing, is busy or runs an older release.',
-      ),
-    ];
+    return [advice('Not checked on Redis servers and brokers, because the leader is missing or busy.')];
   const { unread, examples } = ofLeader;
   const named = firstNames(examples, examples.length, unread);
   return unread === 0
@@ -157,7 +153,7 @@ function brokerSettingsOf(nodes: readonly NodeChecks[]): Omit<Check, 'name'> {
       passed: `${passed}, and no wrong value or difference on ${counted(read.brokers, 'RocketMQ broker')}`,
       findings: read.findings,
     };
-  const unread = "Not checked on RocketMQ's brokers, because the leader is missing or runs an older release.";
+  const unread = "Not checked on RocketMQ's brokers, because the leader is missing.";
   const hasBrokers = nodes.some(({ rateLimitHooks }) => rateLimitHooks !== undefined);
   return { passed, findings: hasBrokers ? [advice(unread)] : [] };
 }
@@ -174,16 +170,11 @@ function gapFindings(nodes: readonly NodeChecks[]): Finding[] {
 
 /** Only advice, because Prometheus or `pollux status --check` may page the operators instead. */
 function webhookFindings(nodes: readonly NodeChecks[]): Finding[] {
-  const namesWith = (value: boolean | undefined): string =>
-    nodes.flatMap(({ node, machine }) => (machine?.hasOperatorsWebhook === value ? node : [])).join(', ');
-  const without = namesWith(false);
-  const untold = namesWith(undefined);
+  const without = nodes.flatMap(({ node, machine }) => (machine?.hasOperatorsWebhook === false ? node : []));
+  if (without.length === 0) return [];
   const remedy = "Set 'governance.webhooks.operators' in the configuration: see docs/guides/install.md.";
   return [
-    ...(without === ''
-      ? []
-      : [advice(`No operators' webhook is set on ${without}, so no page comes from there. ${remedy}`)]),
-    ...(untold === '' ? [] : [advice(`Not checked on ${untold}, because of an older release.`)]),
+    advice(`No operators' webhook is set on ${without.join(', ')}, so no page comes from there. ${remedy}`),
   ];
 }
 
@@ -193,8 +184,7 @@ function hookChecks(nodes: readonly NodeChecks[]): Check[] {
   const name = 'rate limits';
   const [hooks] = nodes.flatMap(({ rateLimitHooks }) => rateLimitHooks ?? []);
   if (hooks === undefined) {
-    const why =
-      'It is not known which brokers enforce them: the leader is new or missing, or an upgrade is unfinished.';
+    const why = 'It is not known which brokers enforce them: the leader is new or missing.';
     return [{ name, passed: '', findings: [advice(why)] }];
   }
   const { present, absent, isNeeded } = hooks;
@@ -220,10 +210,8 @@ async function askNodes(
     answers: asked.flatMap(({ answer }) => (answer.ok ? answer.value : [])),
     missing: asked.flatMap(({ node: { name, httpUrl }, answer }) => {
       if (answer.ok) return [];
-      const why = isRefusedWith(answer.failure, 'unknownPath')
-        ? 'runs an older release'
-        : `does not answer this machine at ${httpUrl} (${failureText(answer.failure)})`;
-      return problem(`${name} ${why}, so it was not checked.`);
+      const why = failureText(answer.failure);
+      return problem(`${name} does not answer this machine at ${httpUrl} (${why}), so it was not checked.`);
     }),
   };
 }
@@ -269,8 +257,7 @@ function checksOf(
     passed,
     findings: [...alertFindings(status, name), ...findings, ...blindSpots({ status, nodes }, name)],
   });
-  // A node of an earlier release does not tell the others of its certificates, and the leader has just read
-  // the servers' certificates, perhaps before their alerts.
+  // The nodes have just read the certificates, perhaps before their alerts were raised.
   const untold = nodes
     .flatMap((one) => [...one.expiringCertificates, ...(one.serverCertificates?.problems ?? [])])
     .filter((text) => !status.alerts.some(({ message }) => message === text));

@@ -12,7 +12,7 @@ import { lossOf, stateOf } from '../../reports/content.ts';
 import { reportHtml } from '../../reports/html.ts';
 import { reportMarkdown } from '../../reports/markdown.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
-import { isRefusedWith, orFail } from '../ask.ts';
+import { orFail } from '../ask.ts';
 import { done, EXIT, failed, failureOutcome, type Outcome } from '../outcome.ts';
 import type { Complete, Invocation, Subcommand } from '../register.ts';
 import { painted, reportText } from '../report-text.ts';
@@ -25,14 +25,12 @@ import { countsText, drillName, drillText, followDrill, paintedDrillOutcome } fr
 
 type Drills = { readonly drills: readonly DrillSummary[]; readonly rotations: readonly ReportSummary[] };
 
-/** Fetches the drills and the rotations. A node of an earlier release has no rotations, so that list is then empty. */
+/** Fetches the drills and the rotations. */
 async function askForDrills({ client }: Invocation): Promise<AdminAnswer<Drills>> {
   const drills = await client.call('drillList', {});
   if (!drills.ok) return drills;
   const rotations = await client.call('rotationList', {});
-  if (rotations.ok) return { ...drills, value: { ...drills.value, ...rotations.value } };
-  const isOlder = isRefusedWith(rotations.failure, 'unknownPath');
-  return isOlder ? { ...drills, value: { ...drills.value, rotations: [] } } : rotations;
+  return rotations.ok ? { ...drills, value: { ...drills.value, ...rotations.value } } : rotations;
 }
 
 /** Merges drills and rotations, newest first. Evacuations and returns that are steps of a rotation are left out. */

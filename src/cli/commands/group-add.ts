@@ -49,7 +49,7 @@ export function planText(paint: Paint, group: PlannedGroup, plan: GroupPlanAnswe
     section(paint, 'SERVERS', serverTable(paint, plan)),
     section(paint, 'WOULD CHANGE', changeLines(plan)),
     section(paint, 'PROBLEMS', findingLines(paint.bad('!'), problemsOf(plan))),
-    section(paint, 'WARNINGS', findingLines(paint.warning('!'), plan.warnings ?? [])),
+    section(paint, 'WARNINGS', findingLines(paint.warning('!'), plan.warnings)),
     section(
       paint,
       `SURVIVES, with the policy ${group.policy}, on shortage ${group.onShortage}`,
@@ -168,12 +168,12 @@ export function findingLines(mark: string, findings: GroupPlanAnswer['problems']
   return lineList([...new Set(lines)]);
 }
 
-/** Says first whether writes stop, because "zero loss" alone reads as harmless. Older nodes do not send `writesStop`. */
+/** Says first whether writes stop, because "zero loss" alone reads as harmless. */
 function outcomeText(paint: Paint, { outcome, writesStop }: GroupPlanAnswer['survives'][number]): string {
-  if (writesStop === true && outcome === 'zeroLoss') return paint.bad('WRITES STOP, zero loss');
-  if (writesStop === true && outcome === 'shortage') return paint.bad('WRITES STOP');
-  if (writesStop === false && outcome === 'shortage') return paint.warning('writes go on, degraded');
-  if (writesStop === false && outcome === 'stop') return paint.warning('writes go on, no failover');
+  if (writesStop && outcome === 'zeroLoss') return paint.bad('WRITES STOP, zero loss');
+  if (writesStop && outcome === 'shortage') return paint.bad('WRITES STOP');
+  if (!writesStop && outcome === 'shortage') return paint.warning('writes go on, degraded');
+  if (!writesStop && outcome === 'stop') return paint.warning('writes go on, no failover');
   const words = openTable(
     {
       zeroLoss: paint.good('zero loss'),

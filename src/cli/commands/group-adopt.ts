@@ -103,10 +103,9 @@ const sentinelTable = (paint: Paint, { sentinels }: AdoptionAnswer): string =>
 
 /**
  * A table of the Sentinels' settings and what each becomes in pollux. If the Sentinels disagree on a setting, each
- * value gets a row. Empty if the node runs an older release, which reports no settings.
+ * value gets a row.
  */
 function settingTable(paint: Paint, master: string, { group, masterName, settings }: AdoptionAnswer): string {
-  if (settings === undefined) return '';
   const rows = settings.flatMap(({ name, values, becomes }) => {
     const [first = '(cannot be read)', ...others] = values.map(({ value, sentinels }) =>
       values.length === 1 ? value : `${value || 'none'} at ${sentinels.join(', ')}`,
@@ -231,7 +230,7 @@ const requestOf = (
 const isAboutName = (failure: AdminFailure): boolean =>
   failure.kind === 'refused' &&
   failure.refusal.field === 'master' &&
-  ['invalidRequest', 'upgradeUnfinished', 'duplicateName'].includes(failure.refusal.code);
+  ['invalidRequest', 'duplicateName'].includes(failure.refusal.code);
 
 async function withFilesRead(given: GivenOptions): Promise<Options> {
   const access = await readAccess(given);

@@ -34,7 +34,7 @@ function monitorLines({ name, kind, master, watchOnly, fromSentinels, alerts }: 
   if (kind !== 'redis') return [];
   if (master === null) return ['it has no master that Sentinels could monitor'];
   // Somebody may have promoted another server by hand, as in a break-glass.
-  if (!watchOnly && alerts.some((alert) => MASTER_IN_DOUBT.includes(alert.name ?? '')))
+  if (!watchOnly && alerts.some((alert) => MASTER_IN_DOUBT.includes(alert.name)))
     return [
       'pollux does not know which server is the master now: ask the servers with ROLE before Sentinels monitor one',
     ];
@@ -107,7 +107,7 @@ function resultLines(target: Target, release: ReleaseAnswer): string[] {
   ];
 }
 
-/** Fetches the progress of the group's release. Null if the node has no record of it, or runs an older version. */
+/** Fetches the progress of the group's release. Null if the node has no record of it, or does not answer. */
 async function readRelease({ client }: Invocation, target: Target): Promise<ReleaseAnswer | null> {
   const answer = await client.call('releaseGet', target);
   return answer.ok ? answer.value : null;
@@ -142,7 +142,7 @@ async function showPlan(
 }
 
 /**
- * Releases the group and waits for its servers. `group` is null if an earlier release removed the group but did not
+ * Releases the group and waits for its servers. `group` is null if an earlier run removed the group but did not
  * reach all of its servers; those are then retried.
  */
 async function giveBack(

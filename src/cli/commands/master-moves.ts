@@ -154,7 +154,7 @@ export const failover: Complete = (command, register) =>
       if (plan || (unsafe && following.wait)) {
         const planned = await progress.during(`looking at ${group}`, client.call('failoverPlan', request));
         if (plan) return planOutcome(invocation, group, orFail(planned));
-        // Nodes of an older release cannot plan a failover. The failover is then requested without the table.
+        // A plan that fails must not hold up the failover, which is then requested without the table.
         const lines = planned.ok ? `${failoverPlanText(invocation, group, planned.value)}\n`.split('\n') : [];
         for (const line of lines) progress.note(line);
       }

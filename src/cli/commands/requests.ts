@@ -6,7 +6,7 @@ import { Command } from 'commander';
 import { hasUnknownOutcome } from '../../contract/change-outcome.ts';
 import type { AnswerOf } from '../../contract/endpoints.ts';
 import type { RequestAnswer } from '../../contract/grants.ts';
-import { consentLines, fileLines } from '../applications/grant-text.ts';
+import { consentLines } from '../applications/grant-text.ts';
 import { planText } from '../applications/plan-text.ts';
 import { stateAfter } from '../apply-outcome.ts';
 import { done, EXIT, failureOutcome, type Outcome } from '../outcome.ts';
@@ -61,17 +61,7 @@ const CHECK_THE_REQUEST =
   "'pollux application requests' shows whether the request is decided; repeat the command if it is still open";
 
 function approvalOutcome(paint: Paint, answer: AnswerOf<'requestDecide'>): Outcome {
-  // Until its upgrade is finished, a tier cannot store approved grants apart from the owner's file. Only then
-  // does the answer list grants that the owner has to add to the file.
-  const toList =
-    answer.grants.length === 0
-      ? []
-      : [
-          '',
-          'Add these lines, or the next apply of that file withdraws the grant:',
-          ...fileLines(answer.grants),
-        ];
-  const shown = [requestText(paint, answer), ...toList].join('\n');
+  const shown = requestText(paint, answer);
   if (answer.state === 'open')
     return done(answer, `${shown}\n\nyour part is approved; nothing changes until the others approve too`);
   if (answer.state !== 'approved' || answer.changes.some(hasUnknownOutcome)) {

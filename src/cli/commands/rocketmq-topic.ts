@@ -26,14 +26,7 @@ async function byRecord<OfTopic, OfRocketmq>(
     return actions.topic(own);
   const other = await askRocketmq();
   if (other.ok) return actions.rocketmq(other.value);
-  const isUnknown = isRefusedWith(
-    other.failure,
-    'unknownTopic',
-    'unknownBrokerSet',
-    'unknownPath',
-    'methodNotAllowed',
-    'invalidRequest',
-  );
+  const isUnknown = isRefusedWith(other.failure, 'unknownTopic', 'unknownBrokerSet', 'invalidRequest');
   return isUnknown ? actions.topic(own) : failureOutcome(other.failure);
 }
 

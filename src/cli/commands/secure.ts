@@ -166,7 +166,7 @@ function requireTokens(document: Document, { except }: { readonly except?: 'sent
 
 function requireSessionSecrets(document: Document): string {
   setAccess(document, 'sessionsNeedSecret');
-  return "The node will refuse the sessions of SDKs before 0.2.0. 'pollux topic clients' shows the versions in use.";
+  return 'The node will refuse client sessions that have no secret. Every supported SDK sends one.';
 }
 
 export const secure = subcommands(
@@ -202,7 +202,7 @@ export const secure = subcommands(
     register(
       withConfig(
         'require-session-secrets',
-        'configure a node to refuse SDKs older than 0.2.0, whose sessions have no secret and can be impersonated',
+        'configure a node to refuse client sessions that have no secret, because those can be impersonated',
       ),
       (_invocation, { options }) => editConfig(options.config, requireSessionSecrets),
     ),

@@ -1,7 +1,6 @@
 /** `pollux server add`, `replace`, `remove`, `drain` and `resume`: each asks for its plan, begins, and follows the change to its end. */
 
 import { Argument, Command } from 'commander';
-import { isAboutServer } from '../../contract/alert-fields.ts';
 import type {
   GroupAddAnswer,
   GroupDetail,
@@ -88,7 +87,7 @@ function planText(paint: Paint, name: string, goals: readonly Goal[], plan: Grou
     section(paint, 'NEW SERVER', plan.servers.length === 0 ? '' : serverTable(paint, plan)),
     section(paint, 'WOULD CHANGE', changeLines(plan)),
     section(paint, 'PROBLEMS', findingLines(paint.bad('!'), plan.problems)),
-    section(paint, 'WARNINGS', findingLines(paint.warning('!'), plan.warnings ?? [])),
+    section(paint, 'WARNINGS', findingLines(paint.warning('!'), plan.warnings)),
     section(paint, 'SURVIVES AFTERWARDS', survivalTable(paint, plan)),
   ].join('');
 }
@@ -127,7 +126,7 @@ async function awaitChange(
       const change = changeIn(answer.value, id);
       if (change !== undefined) say(`${id}: ${change.stage}: ${change.message}`);
       for (const alert of answer.value.alerts)
-        if (order !== 'remove' && isAboutServer(alert, id)) say(alert.message);
+        if (order !== 'remove' && alert.subject.server === id) say(alert.message);
     }
   }
   return failed(
@@ -162,7 +161,7 @@ async function carryOut(
       text: 'pollux: nothing was changed; repair the problems above, then try again',
     };
   if (options.plan) return done(planned, shown);
-  for (const { message } of plan.warnings ?? []) progress.note(`warning: ${message}`);
+  for (const { message } of plan.warnings) progress.note(`warning: ${message}`);
   const begun = orFail(await progress.during('beginning the change', ask(plan)));
   const goesOn = `the change has begun, and goes on without this command; '${commandLine('group show', [group], { cluster })}' follows it`;
   if (!options.wait) return done(begun, goesOn);

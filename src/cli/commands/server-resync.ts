@@ -18,11 +18,10 @@ async function askForConsent(
     parameters: { group },
     query: { cluster, limit: '1' },
   });
-  const finding = findings?.find((one) => one.retained && one.replica === replica);
-  // The node refuses the resync of a server that is not retained. A node of an earlier release has no findings.
-  if (findings !== undefined && finding === undefined) return 'notNeeded';
-  if (finding?.state === 'none' || finding?.state === 'saved') return 'notNeeded';
-  progress.note(finding?.detail ?? `${replica} may hold writes that the master lacks.`);
+  const finding = findings.find((one) => one.retained && one.replica === replica);
+  // The node refuses the resync of a server that is not retained.
+  if (finding === undefined || finding.state === 'none' || finding.state === 'saved') return 'notNeeded';
+  progress.note(finding.detail);
   const isConfirmed = await confirm(paint.warning(`Overwrite ${replica}, and lose those writes?`));
   return isConfirmed ? 'given' : 'denied';
 }
@@ -45,25 +44,20 @@ export const serverResync: Complete = (command, register) =>
       if (!options.unsafe && confirm !== null)
         consent = await askForConsent(invocation, confirm, group, replica);
       if (consent === 'denied') return NOT_CONFIRMED;
-      const release = (query: { readonly unsafe?: 'true' }) =>
-        progress.during(
-          `starting the resync of ${replica}`,
-          client.call('replicaRelease', { parameters: { group, replica }, query: { cluster, ...query } }),
-        );
-      // A node of an earlier release refuses the query parameter, so the consent is sent only to a node that demands it.
-      let answer = await release({});
-      if (!answer.ok && consent === 'given' && isRefusedWith(answer.failure, 'unprovable'))
-        answer = await release({ unsafe: 'true' });
+      const query = { cluster, unsafe: consent === 'given' ? ('true' as const) : undefined };
+      const answer = await progress.during(
+        `starting the resync of ${replica}`,
+        client.call('replicaRelease', { parameters: { group, replica }, query }),
+      );
       if (!answer.ok) {
         const force = commandFor({ cluster, name: group }, 'server resync', replica, { unsafe: true });
         const next = `wait until the server answers, and copy what you need from it; then run: ${force}`;
         return failureOutcome(answer.failure, isRefusedWith(answer.failure, 'unprovable') ? { next } : {});
       }
-      const { finding } = answer.value;
       return done(
         answer.value,
         lineList([
-          ...(finding === undefined ? [] : [finding.detail]),
+          answer.value.finding.detail,
           `${replica} is released: the master's data replaces its own, and then it joins the sync set`,
           `if you have ordered the removal of ${replica}, that removal continues instead`,
         ]),

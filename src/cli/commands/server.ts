@@ -89,10 +89,6 @@ async function checkedTierId(
   const shown = orFail(await client.call('groupGet', { parameters: { group }, query: { cluster } }));
   const ids = shown.replicas.map(({ id }) => id);
   if (!ids.includes(replica)) throw usage(`the replicas of ${group} are ${ids.join(', ')}`);
-  if (!orFail(await client.call('upgrade', {})).finished)
-    throw usage(
-      "older nodes cannot control a server with these lines: run 'pollux tier upgrade finish' first",
-    );
   return orFail(await client.call('status', {})).tierId;
 }
 

@@ -48,18 +48,12 @@ function withoutOwners(answer: AdminAnswer<StatusAnswer>): AdminAnswer<StatusAns
 
 type Health = { readonly level: keyof typeof CHECK_EXIT; readonly reasons: readonly string[] };
 
-const healthOf = ({ health, node }: StatusAnswer): Health =>
-  health ?? {
-    level: 'unknown',
-    reasons: [`${node.node} runs an earlier release, which does not say who is up`],
-  };
-
 const healthText = ({ level, reasons }: Health): string =>
   `${level.toUpperCase()} - ${reasons.join('; ') || 'all nodes and servers are up'}`;
 
 function checkOutcome(answer: AdminAnswer<StatusAnswer>): Outcome {
   const health: Health = answer.ok
-    ? healthOf(answer.value)
+    ? answer.value.health
     : { level: 'unknown', reasons: ['no node gave its status'] };
   const text = answer.ok ? '' : failureOutcome(answer.failure).text;
   return { exit: CHECK_EXIT[health.level], json: health, shown: oneLine(healthText(health)), text };
@@ -159,7 +153,7 @@ function groupSection(paint: Paint, status: StatusAnswer): string {
   return section(paint, 'BROKER GROUPS', `${body}\n'pollux group list' lists all groups of a cluster`);
 }
 
-const isLarge = ({ groups, servers = [] }: StatusAnswer): boolean =>
+const isLarge = ({ groups, servers }: StatusAnswer): boolean =>
   Math.max(groups.length, servers.length) > ROWS.allUpTo;
 
 const conditionOf = ({ state, role }: ServerAnswer): string =>
@@ -167,11 +161,11 @@ const conditionOf = ({ state, role }: ServerAnswer): string =>
 
 /** The node has sorted the servers, the worst first. So those that it left out are up if the last one is. */
 function serverSection(paint: Paint, status: StatusAnswer): string {
-  const { servers = [], leftOut: { servers: leftOut = 0 } = {} } = status;
+  const { servers, leftOut } = status;
   if (servers.length === 0) return '';
   if (!isLarge(status)) return section(paint, 'SERVERS', serverTable(paint, servers));
   const troubled = servers.filter((server) => conditionOf(server) !== 'up');
-  const rest = servers.length - troubled.length + leftOut;
+  const rest = servers.length - troubled.length + leftOut.servers;
   const sums = [
     sumsOf(troubled.map(conditionOf)),
     rest === 0 ? '' : `${rest} ${troubled.length < servers.length ? 'up' : 'not listed'}`,
@@ -187,12 +181,11 @@ const shownOf = <Row>(rows: readonly Row[], status: StatusAnswer): readonly Row[
   isLarge(status) || rows.length > ROWS.allUpTo ? rows.slice(0, ROWS.worst) : rows;
 
 function statusText(paint: Paint, status: StatusAnswer, node: string): string {
-  const { node: self, counts } = status;
+  const { node: self, counts, health } = status;
   const heard = self.leaderHeardMsAgo === null ? 'never' : `${durationText(self.leaderHeardMsAgo)} ago`;
-  const health = healthOf(status);
-  const brush = { ok: paint.good, warning: paint.warning, critical: paint.bad, unknown: paint.warning };
+  const brush = { ok: paint.good, warning: paint.warning, critical: paint.bad };
   const head = facts([
-    ['health', openTable(brush, () => brush.unknown)[health.level](healthText(health))],
+    ['health', openTable(brush, () => paint.warning)[health.level](healthText(health))],
     ['tier', status.tierId ?? paint.warning('not founded yet')],
     ['answered by', `${self.node} (${self.site}, ${self.role}) at ${node}`],
     ['leader', self.leader === null ? paint.bad('none known') : `${self.leader}, term ${self.term}`],
@@ -227,10 +220,10 @@ function statusText(paint: Paint, status: StatusAnswer, node: string): string {
     section(
       paint,
       `SECURITY GAPS OF ${self.node}`,
-      lineList((status.securityGaps ?? []).map(({ message }) => message)),
+      lineList(status.securityGaps.map(({ message }) => message)),
     ),
     section(paint, ALERTS_HEADING, alerts.map((alert) => alertSummary(paint, alert)).join('\n')),
-    moreLine(allAlerts.length - alerts.length + (status.leftOut?.alerts ?? 0), 'pollux alerts'),
+    moreLine(allAlerts.length - alerts.length + status.leftOut.alerts, 'pollux alerts'),
   ].join('');
 }
 
@@ -249,7 +242,7 @@ function drillSection(paint: Paint, { rotation, drill }: StatusAnswer): string {
 }
 
 function rocketmqFacts(paint: Paint, access: StatusAnswer['rocketmqAccess']): (readonly [string, string])[] {
-  if (access === undefined || access === null) return [];
+  if (access === null) return [];
   const operators =
     access.operatorRequests === 'open'
       ? `${paint.warning('open to every address')}; rocketmq.signatures or operatorRanges limits it`

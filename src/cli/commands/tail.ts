@@ -42,11 +42,6 @@ function tailText(paint: Paint, asked: Asked, answer: TailAnswer): string {
 }
 
 function findingLines(paint: Paint, { group }: Asked, { findings, shown }: TailAnswer): string[] {
-  if (findings === undefined) {
-    const older =
-      "This node's release does not say whether it failed to save some: see 'pollux history list'.";
-    return shown === null ? [`No unreplicated writes of ${group} are saved. ${older}`] : [];
-  }
   const lines = findings.map(({ state, detail }) =>
     state === 'none' || state === 'saved' ? detail : paint.warning(detail),
   );

@@ -7,14 +7,7 @@ import { randomBytes } from 'node:crypto';
 import { closeSync, fsyncSync, openSync, rmSync, writeFileSync } from 'node:fs';
 import { Command, Option } from 'commander';
 import type { Committed } from '../../contract/scalars.ts';
-import {
-  ADMIN_GRANT,
-  type Grant,
-  grantText,
-  ROLE_MEANINGS,
-  ROLES,
-  scopeEntryOf,
-} from '../../core/access/roles.ts';
+import { type Grant, grantText, ROLE_MEANINGS, ROLES, scopeEntryOf } from '../../core/access/roles.ts';
 import { optionsText } from '../../core/primitives/command-line.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
@@ -89,13 +82,8 @@ async function sendToken(
   return outcome;
 }
 
-type Lifetime = { readonly validFor?: number };
-
 const withLifetime = (command: Command) =>
   command.option('--valid-for <duration>', 'the token expires after this time, such as 90d', readDuration);
-
-/** Nodes of earlier releases refuse the fields that they do not know, so only those that were asked for are sent. */
-const lifetimeOf = ({ validFor }: Lifetime) => (validFor === undefined ? {} : { validForMs: validFor });
 
 const ROLE_HELP = ['', 'Roles:', ...ROLES.map((role) => `  ${role.padEnd(10)}${ROLE_MEANINGS[role]}`)].join(
   '\n',
@@ -123,10 +111,7 @@ const tokenAdd: Subcommand = (register) =>
       const scope = (options.scope ?? [])
         .flatMap((text) => text.split(','))
         .map((one) => scopeEntryOf(one, cluster));
-      const grant = {
-        ...(role === 'admin' && scope.length === 0 ? {} : { role, scope }),
-        ...lifetimeOf(options),
-      };
+      const grant = { role, scope, validForMs: options.validFor };
       return sendToken(
         options,
         (token) =>
@@ -148,7 +133,7 @@ const tokenList: Subcommand = (register) =>
     new Command('list').description('list the names and roles of all tokens, oldest first'),
     async ({ ask, paint }) => {
       const answer = await ask('asking for the tokens', 'tokenList', {});
-      const rows = answer.tokens.map(({ name, createdWallMs, own, grant = ADMIN_GRANT }) => [
+      const rows = answer.tokens.map(({ name, createdWallMs, own, grant }) => [
         name,
         grantText(grant),
         timeText(createdWallMs),
@@ -170,7 +155,10 @@ const tokenRotate: Subcommand = (register) =>
         (token) =>
           progress.during(
             `rotating ${name}`,
-            client.call('tokenRotate', { parameters: { name }, body: { token, ...lifetimeOf(options) } }),
+            client.call('tokenRotate', {
+              parameters: { name },
+              body: { token, validForMs: options.validFor },
+            }),
           ),
         `${name} is rotated, and its former token has ended`,
       );

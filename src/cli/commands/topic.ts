@@ -11,7 +11,7 @@ import { sizeText } from '../../core/primitives/size-text.ts';
 import { kafkaTables, producerTable } from '../../reports/details.ts';
 import type { AdminAnswer } from '../../sdk/admin-client.ts';
 import { withFileLines } from '../applications/file-lines.ts';
-import { isRefusedWith, orFail } from '../ask.ts';
+import { orFail } from '../ask.ts';
 import { withDetails } from '../details.ts';
 import { listTopics } from '../lists.ts';
 import { collect, readDuration, readPair, readSize, readTopicQueues } from '../option-values.ts';
@@ -247,16 +247,14 @@ async function changeSettings(invocation: Invocation, topic: string, options: Se
 const topicList: Subcommand = (register) =>
   register(
     new Command('list').description('list the topics of the cluster'),
-    async ({ client, cluster, paint, progress }) => {
+    async ({ ask, client, cluster, paint, progress }) => {
       const answer = orFail(await progress.during('asking for the topics', listTopics(client, cluster)));
       const { topics } = answer;
-      const ofRocketmq = await progress.during(
+      const { topics: rocketmqTopics, leftOff } = await ask(
         'asking for the topics of RocketMQ',
-        client.call('rocketmqClusterTopics', { parameters: { cluster } }),
+        'rocketmqClusterTopics',
+        { parameters: { cluster } },
       );
-      if (!ofRocketmq.ok && !isRefusedWith(ofRocketmq.failure, 'unknownPath'))
-        return failureOutcome(ofRocketmq.failure);
-      const { topics: rocketmqTopics = [], leftOff = 0 } = ofRocketmq.ok ? ofRocketmq.value : {};
       if (topics.length + rocketmqTopics.length === 0) {
         return done(answer, `no topics in the cluster '${cluster}'; 'pollux topic add' declares one`);
       }

@@ -89,9 +89,7 @@ export const whatIf: Complete = (command, register) =>
       };
       const answer = await ask('working out what would happen', 'whatIf', { query });
       const meansSlave = /\b(slave|replica)\s/i.test(words.join(' '));
-      // Only nodes before 0.3.0 omit `isMaster`, so the wording that stands in for it cannot change.
-      const { text, isMaster = text.startsWith('master ') } = answer.question;
-      if (meansSlave && isMaster)
+      if (meansSlave && answer.question.isMaster)
         return failed(
           'usage',
           `${oneLine(question.target ?? '')} stands for a master; name the slave by its id`,

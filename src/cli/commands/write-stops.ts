@@ -1,5 +1,5 @@
 /** `pollux topic stop-writes` and `resume-writes`. */
-import { commandLine, DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
+import { commandLine } from '../../core/primitives/command-line.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
 import { usage } from '../connection.ts';
 import { readDuration } from '../option-values.ts';
@@ -13,11 +13,9 @@ async function setStop(
   forMs: number,
   text: string,
 ): Promise<Outcome> {
-  // Nodes of 0.2.0 take no cluster here, and stop only RocketMQ's topics, whose names are the same in all clusters.
-  const query = cluster === DEFAULT_CLUSTER ? {} : { cluster };
   const answer = await ask('waiting for the brokers', 'writeStopSet', {
     parameters: { topic },
-    query,
+    query: { cluster },
     body: { forMs },
   });
   return done(answer, lineList([text, ...(answer.notes ?? [])]));

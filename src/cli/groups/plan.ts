@@ -1,7 +1,6 @@
 /** The plan of one group of a file: the steps of its apply, and the problems that keep the whole file from being applied. */
 import type { BodyInputOf } from '../../contract/endpoints.ts';
 import type { GroupPlanAnswer } from '../../contract/groups.ts';
-import { isRefusedWith } from '../ask.ts';
 import { failureText, type Outcome } from '../outcome.ts';
 import type { Invocation } from '../register.ts';
 
@@ -41,7 +40,7 @@ export const inSequence = (...parts: readonly GroupPlanSteps[]): GroupPlanSteps 
 export const findingText = ({ replica, message }: GroupPlanAnswer['problems'][number]): string =>
   replica === null ? message : `${replica}: ${message}`;
 
-export const warningLines = ({ warnings = [] }: GroupPlanAnswer): string[] =>
+export const warningLines = ({ warnings }: GroupPlanAnswer): string[] =>
   warnings.map((warning) => `warning: ${findingText(warning)}`);
 
 export type Changes = BodyInputOf<'groupChangeCheck'>;
@@ -53,11 +52,7 @@ export async function checkChanges({ client, cluster }: Invocation, group: strin
     query: { cluster },
     body: changes,
   });
-  if (answer.ok) return answer.value;
-  const problem = isRefusedWith(answer.failure, 'unknownPath')
-    ? 'the node runs a release before 0.4.0, and cannot check this change; upgrade the node, or use the command of its release'
-    : failureText(answer.failure);
-  return { problems: [problem], warnings: [] };
+  return answer.ok ? answer.value : { problems: [failureText(answer.failure)], warnings: [] };
 }
 
 /** Formats the value of a group's setting, owner or labels for a plan. */

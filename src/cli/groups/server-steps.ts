@@ -58,7 +58,7 @@ export async function planAddition(
     finding.replica === planned.replica ? { ...finding, replica: id } : finding;
   // Keep only the warnings about single servers. This plan's warnings about the whole group ignore the file's
   // other changes, so those come from `checkChanges` instead.
-  const warnings = (plan.warnings ?? []).filter(({ replica }) => replica !== null).map(withId);
+  const warnings = plan.warnings.filter(({ replica }) => replica !== null).map(withId);
   const preparation =
     planned.inspection === null
       ? ''

@@ -36,7 +36,7 @@ export async function readSettings(
   const servers = answer.value.kind === 'plan' ? answer.value.plan.servers : [];
   return servers.some(({ settings }) => settings !== undefined)
     ? servers
-    : 'nodes before 0.4.0 do not report Redis settings; upgrade all nodes first';
+    : 'the Redis settings of no server could be read';
 }
 
 function differenceLines(servers: AlignmentPlanAnswer['servers'], wanted: RedisSettings): string[] {

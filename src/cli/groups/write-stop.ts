@@ -1,7 +1,6 @@
 /**
  * Keeps an apply from stopping the writes of a group. After the loss of an IDC, an operator sets `degrade` by hand while the
- * file still says `block`, and the next run of the pipeline must not undo that. The check is made here and not by a node, so
- * that it also holds while the nodes run an older release.
+ * file still says `block`, and the next run of the pipeline must not undo that.
  */
 import type { GroupDetail, GroupSettingsAnswer } from '../../contract/groups.ts';
 import { commandFor } from '../../core/primitives/command-line.ts';

@@ -1,7 +1,7 @@
 /** The alerts page: each active alert with the command that helps, and where automatic failover is stopped. */
 
 import { type ComponentChildren, Fragment } from 'preact';
-import { nameAndSeverity, nestByCause, subjectDetail } from '../../contract/alert-fields.ts';
+import { nestByCause, subjectDetail } from '../../contract/alert-fields.ts';
 import type { AlertAnswer } from '../../contract/alerts.ts';
 import type { PulseFrame } from '../../contract/pulse.ts';
 import { firstStepOf, SEVERITIES } from '../../core/alerts/catalogue.ts';
@@ -33,9 +33,9 @@ import { alertTitle, capitalized, stopScopeText, toneOfLevel, UNKNOWN } from '..
 
 /** Links what an alert is about. An owner's alert has only a placeholder in `cluster` and `group`. */
 function Subject({ alert }: { readonly alert: AlertAnswer }) {
-  if (alert.subject?.idc !== undefined) return <b>IDC {alert.subject.idc}</b>;
+  if (alert.subject.idc !== undefined) return <b>IDC {alert.subject.idc}</b>;
   const { node, cluster, group } = alert;
-  const { application, topic, consumerGroup, cluster: own = cluster } = alert.subject ?? {};
+  const { application, topic, consumerGroup, cluster: own = cluster } = alert.subject;
   if (application === undefined) {
     const detail = subjectDetail(alert);
     return (
@@ -78,7 +78,7 @@ export function Alert(props: {
   readonly children?: ComponentChildren;
 }) {
   const { alert, isBrokerSet } = props;
-  const { name, severity } = nameAndSeverity(alert);
+  const { name, severity } = alert;
   return (
     <Callout
       tone={severity === 'notice' || alert.silenced ? 'quiet' : toneOfLevel(severity)}
@@ -151,15 +151,13 @@ export function Alerts({ frame }: { readonly frame: PulseFrame }) {
   const isCut = sums.alerts > frame.alerts.length || sums.stops > frame.stops.length;
   const { alerts, stops } = useAnswer('status', isCut ? {} : null, { everySeconds: 10 }).value ?? frame;
   // Streamed updates do not say which alerts are silenced.
-  const hasOwners = alerts.some(({ subject }) => subject?.application !== undefined);
+  const hasOwners = alerts.some(({ subject }) => subject.application !== undefined);
   const listed = useAnswer('alertList', hasOwners ? {} : null, LIVE).value?.alerts ?? [];
   const silenced = new Set(listed.filter((one) => one.silenced).map(({ id }) => id));
   const sets = new Set(frame.groups.filter(({ kind }) => kind === 'rocketmq').map(groupKeyOf));
   const wanted = Number.parseInt(queryValue('offset'), 10);
   // A streamed update lists the alerts about nodes first, whatever their severity.
-  const nested = nestByCause(
-    sortedBy(alerts, (alert) => SEVERITIES.indexOf(nameAndSeverity(alert).severity)),
-  );
+  const nested = nestByCause(sortedBy(alerts, (alert) => SEVERITIES.indexOf(alert.severity)));
   const offset = wanted > 0 && wanted < nested.length ? wanted : 0;
   const draw = (alert: AlertAnswer) => (
     <Alert
@@ -173,7 +171,7 @@ export function Alerts({ frame }: { readonly frame: PulseFrame }) {
       <PageHead title="Alerts" about="What needs an operator, the most severe first." />
       {alerts.length === 0 && <Callout tone="ok" title="Nothing needs an operator." />}
       {nested.slice(offset, offset + PAGE_LIMITS.listRows).map(({ alert, consequences }) => (
-        <Fragment key={alert.id ?? `${alert.cluster}/${alert.group} ${alert.message}`}>
+        <Fragment key={alert.id}>
           {draw(alert)}
           {consequences.length > 0 && <Consequences alerts={consequences} draw={draw} />}
         </Fragment>

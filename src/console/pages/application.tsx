@@ -20,7 +20,7 @@ function OwnAlerts({ application }: Props) {
   const { cluster, name, health } = application;
   const answer = useAnswer('alertList', {}, LIVE).value;
   const own =
-    answer?.alerts.filter((one) => one.application === name && one.subject?.cluster === cluster) ?? [];
+    answer?.alerts.filter((one) => one.application === name && one.subject.cluster === cluster) ?? [];
   const { shown, pager } = pageOf(own, 'alerts', PAGE_LIMITS.listRows);
   if (own.length === 0) {
     if (health === 'healthy' && application.declaration.service)

@@ -270,7 +270,7 @@ function Known({ group, frame }: OfGroup & { readonly frame: PulseFrame }) {
         <Actions group={group} frame={frame} />
       </PageHead>
       {detail?.alerts.map((alert) => (
-        <Alert key={alert.id ?? alert.message} alert={alert} isBrokerSet={isSet} />
+        <Alert key={alert.id} alert={alert} isBrokerSet={isSet} />
       ))}
       <Overview group={group} frame={frame} />
       <Card title="Who holds what">

@@ -1,6 +1,5 @@
 /** An application's silences, and the dialogs that add and end one. */
 import { useState } from 'preact/hooks';
-import { nameAndSeverity } from '../../contract/alert-fields.ts';
 import type { AlertAnswer } from '../../contract/alerts.ts';
 import type { SilenceAnswer } from '../../contract/notifications.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
@@ -36,7 +35,7 @@ export function AddSilence({
   readonly alert?: AlertAnswer;
 }) {
   const { topic, consumerGroup } = alert?.subject ?? {};
-  const narrow = alert === undefined ? [] : [{ alert: nameAndSeverity(alert).name, topic, consumerGroup }];
+  const narrow = alert === undefined ? [] : [{ alert: alert.name, topic, consumerGroup }];
   const scopes: readonly Scope[] = [
     ...narrow,
     ...(consumerGroup === undefined ? [] : [{ consumerGroup }]),

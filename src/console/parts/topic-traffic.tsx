@@ -19,7 +19,7 @@ import { NewestMessages, Writers } from './topic-work.tsx';
 /** The written rate looks healthy while brokers refuse everything beyond it, so the alert stands right beneath that figure. */
 function RefusedSends({ topic, cluster }: { readonly topic: string; readonly cluster: string }) {
   const alert = useAnswer('alertList', {}, LIVE).value?.alerts.find(
-    ({ name, subject }) => name === 'sendsRefused' && subject?.topic === topic && subject.cluster === cluster,
+    ({ name, subject }) => name === 'sendsRefused' && subject.topic === topic && subject.cluster === cluster,
   );
   if (alert === undefined) return null;
   return (
@@ -34,7 +34,7 @@ function RefusedSends({ topic, cluster }: { readonly topic: string; readonly clu
 function FailingSends({ topic, cluster }: { readonly topic: string; readonly cluster?: string }) {
   const alerts = (useAnswer('alertList', {}, LIVE).value?.alerts ?? []).filter(
     ({ name, subject }) =>
-      name === 'sendsFail' && subject?.topic === topic && (cluster ?? subject.cluster) === subject.cluster,
+      name === 'sendsFail' && subject.topic === topic && (cluster ?? subject.cluster) === subject.cluster,
   );
   if (alerts.length === 0) return null;
   return (

@@ -223,8 +223,7 @@ export function Writers({ of }: Props) {
     { everySeconds: 30 },
   ).value;
   const stop = useAnswer('alertList', {}, LIVE).value?.alerts.find(
-    ({ name, subject }) =>
-      name === 'writesStopped' && subject?.topic === topic && subject.cluster === cluster,
+    ({ name, subject }) => name === 'writesStopped' && subject.topic === topic && subject.cluster === cluster,
   );
   const button = (
     <ActionButton opens={() => <StopWrites of={of} isStopped={stop !== undefined} />}>

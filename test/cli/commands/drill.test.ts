@@ -116,14 +116,13 @@ describe('list, show and report', () => {
   const directory = mkdtempSync(join(tmpdir(), 'pollux-report-'));
   after(() => rmSync(directory, { recursive: true }));
 
-  test('a rotation is listed without its steps; a node of an earlier release lists what it has', async () => {
+  test('a rotation is listed without its steps', async () => {
     const drills = json({
       drills: [{ ...drillSummary, id: 'step', rotationId: 'rotation-1' }, drillSummary],
     });
-    const idsOf = async (rotations: ReturnType<typeof json>) =>
-      (await runAgainst(inTurn(drills, rotations), ['drill', 'list'])).stdout.match(/^\S+/gm)?.sort();
-    assert.deepEqual(await idsOf(json({ rotations: [sampleReport()] })), ['DRILL', 'drill-1', 'rotation-1']);
-    assert.deepEqual(await idsOf(refusal('unknownPath')), ['DRILL', 'drill-1', 'step']);
+    const rotations = json({ rotations: [sampleReport()] });
+    const { stdout } = await runAgainst(inTurn(drills, rotations), ['drill', 'list']);
+    assert.deepEqual(stdout.match(/^\S+/gm)?.sort(), ['DRILL', 'drill-1', 'rotation-1']);
   });
 
   test('show finds a rotation too', async () => {

@@ -113,7 +113,7 @@ describe('pollux group add', () => {
     const said = await runAgainst(asPlan({ servers: [] }), [...line, '--plan']);
     assert.match(
       said.stdout,
-      /^master +zero loss +1 of 1 slaves must be read, orders-a-2 can be\nIDC idc-b +shortage/m,
+      /^master +zero loss +1 of 1 slaves must be read, orders-a-2 can be\nIDC idc-b +writes go on, degraded/m,
     );
   });
 

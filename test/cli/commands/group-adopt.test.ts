@@ -10,6 +10,8 @@ import { type Answers, lines, runAgainst } from '../run-against.ts';
 
 const adoption: AdoptionAnswer = {
   group: 'orders-a',
+  masterName: 'orders-a',
+  settings: [],
   policy: 'cross-idc',
   onShortage: 'block',
   master: '127.0.0.1:7101',
@@ -88,6 +90,10 @@ describe('pollux group adopt', () => {
         'SENTINELS',
         'SENTINEL         ID        IS TOLD',
         '127.0.0.1:26379  aaaaaaaa  SENTINEL REMOVE orders-a',
+        '',
+        "THE SENTINELS' SETTINGS",
+        'SETTING  THERE     HERE',
+        'name     orders-a  group orders-a; clients ask for orders-a',
         '',
         'TO PUT IT BACK',
         'on 127.0.0.1:26379:',

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { json } from '../../sdk/fake-node.ts';
-import { detail, summary } from '../fixtures.ts';
+import { detail, listed } from '../fixtures.ts';
 import { runAgainst } from '../run-against.ts';
 
 /** A node that returns no record of the group's release. */
@@ -61,7 +61,7 @@ test('a refusal ends the work on its group only, and --keep-going goes on to the
   const node = ({ url }: { readonly url: URL }) => {
     if (url.pathname === '/v1/groups')
       return json({
-        groups: ['first', 'second'].map((name) => ({ ...summary, name })),
+        groups: ['first', 'second'].map((name) => ({ ...listed, name })),
         stale: false,
       });
     return url.pathname.includes('/first')
@@ -81,9 +81,9 @@ test('a refusal ends the work on its group only, and --keep-going goes on to the
 test('with --all, the arguments after the group reach the request of each group', async () => {
   const said = await runAgainst(
     ({ method }) =>
-      json(method === 'GET' ? { groups: [summary], stale: false } : { kind: 'committed', index: 9 }),
+      json(method === 'GET' ? { groups: [listed], stale: false } : { kind: 'committed', index: 9 }),
     ['group', 'reader', 'remove', '--all', 'canal', '--json'],
   );
   assert.equal(said.exit, 0, said.stdout);
-  assert.equal(said.requests.at(-1)?.url.pathname, `/v1/groups/${summary.name}/readers/canal`);
+  assert.equal(said.requests.at(-1)?.url.pathname, `/v1/groups/${listed.name}/readers/canal`);
 });

@@ -8,13 +8,16 @@ import { inTurn, runAgainst } from '../run-against.ts';
 
 const SERVER = 'orders-a-2';
 
-const alert = (message: string, server?: string): AlertAnswer => ({
+const alert = (message: string, server: string): AlertAnswer => ({
+  id: server,
+  name: 'deviation',
+  severity: 'warning',
   cluster: 'default',
   group: 'orders-a',
   code: 'deviation',
   message,
   sinceWallMs: 1,
-  ...(server !== undefined && { subject: { kind: 'server', cluster: 'default', group: 'orders-a', server } }),
+  subject: { kind: 'server', cluster: 'default', group: 'orders-a', server },
 });
 
 /**
@@ -40,10 +43,5 @@ describe('a change of a server', () => {
     const own = alert('The slave cannot log in.', SERVER);
     const other = alert(`${SERVER} (its upstream) is full.`, 'orders-a-3');
     assert.deepEqual(await printedOf(own, other), [own.message]);
-  });
-
-  it('prints them also if the node is older than 0.2.0, and sends no subject', async () => {
-    const own = alert(`${SERVER} (127.0.0.1:7102) is loading.`);
-    assert.deepEqual(await printedOf(own, alert('orders-a-3 (127.0.0.1:7103) is loading.')), [own.message]);
   });
 });

@@ -28,10 +28,14 @@ const server = {
 const status: StatusAnswer = {
   health: { level: 'warning', reasons: ['nodeSilent: node-w'] },
   servers: [server],
+  leftOut: { servers: 0, alerts: 0 },
+  securityGaps: [],
+  rocketmqAccess: null,
   tierId: 'tier-1',
   node: {
     node: 'node-a',
     site: 'idc-a',
+    version: '1.2.3',
     role: 'leader',
     term: 4,
     leader: 'node-a',
@@ -155,12 +159,19 @@ test('pollux status counts RocketMQ broker sets where there are any', async () =
   assert.match(said.stdout, /^broker sets: +40, 1 without a master, 3 degraded$/m);
 });
 
-test('pollux alerts names the alerts of a released node too, filters them, and is not green without any', async () => {
+test('pollux alerts names the alerts, filters them, and is not green without any', async () => {
   const common = { cluster: 'default', group: 'orders-a', message: 'Do this.', sinceWallMs: 0 };
   const subject = { kind: 'topic', topic: 'orders' } as const;
   const alerts = [
-    { ...common, code: 'deviation', name: 'messagesDropped', severity: 'critical', subject },
-    { ...common, code: 'deviation', cause: 'noAnswer' },
+    { ...common, id: '1', code: 'deviation', name: 'messagesDropped', severity: 'critical', subject },
+    {
+      ...common,
+      id: '2',
+      code: 'deviation',
+      name: 'noAnswer',
+      severity: 'warning',
+      subject: { kind: 'group' },
+    },
   ];
   const ask = (answer: object, ...line: string[]) =>
     runAgainst(() => json({ ...status, ...answer }), ['alerts', ...line]);
@@ -180,7 +191,6 @@ test('--check prints one line, and ends as a monitoring plugin does', async () =
     [{ level: 'ok', reasons: [] }, 0, /^OK - all nodes and servers are up\n$/],
     [status.health, 1, /^WARNING - nodeSilent: node-w\n$/],
     [{ level: 'critical', reasons: ['a\nb', 'c'] }, 2, /^CRITICAL - a.+b; c\n$/],
-    [undefined, 3, /^UNKNOWN - node-a runs an earlier release/],
   ] as const) {
     const said = await runAgainst(() => json({ ...status, health }), ['status', '--check']);
     assert.deepEqual([said.exit, said.stderr], [exit, '']);

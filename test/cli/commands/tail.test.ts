@@ -23,7 +23,7 @@ const tail = {
 const answerWith =
   (shown: unknown, tails: readonly unknown[] = [tail]) =>
   () =>
-    json({ tails, shown });
+    json({ tails, shown, findings: [] });
 
 describe('pollux group tail show', () => {
   it('prints the commands where the node has the file', async () => {
@@ -78,6 +78,6 @@ describe('pollux group tail show', () => {
     );
     assert.doesNotMatch(refused.stderr, /history list/);
     const none = await runAgainst(answerWith(null, []), ['group', 'tail', 'show', 'orders-a']);
-    assert.match(none.stdout, /No unreplicated writes of orders-a are saved.*does not say whether it failed/);
+    assert.match(none.stdout, /^There are none: no former master in the history of orders-a/);
   });
 });

@@ -118,13 +118,9 @@ describe('pollux what-if', () => {
     const answer = ENDPOINTS.whatIf.answer.parse(
       JSON.parse((await pollux('what-if orders-a --json')).stdout),
     );
-    const { failure, text, command } = answer.question;
-    const reworded = { ...answer.question, text: 'orders-a loses its master' };
-    const ofReleasedNode = { failure, text, command };
-    for (const question of [reworded, ofReleasedNode]) {
-      const said = await runAgainst(() => json({ ...answer, question }), ['what-if', 'slave', 'orders-a']);
-      assert.match(said.stderr, /name the slave by its id/);
-    }
+    const question = { ...answer.question, text: 'orders-a loses its master' };
+    const said = await runAgainst(() => json({ ...answer, question }), ['what-if', 'slave', 'orders-a']);
+    assert.match(said.stderr, /name the slave by its id/);
   });
 
   it('prints the verdict first, then the tables, as its page shows them', async () => {
