@@ -57,7 +57,7 @@ export const upgradeEndpoints = {
     }),
     body: null,
     answer: committedSchema.extend({
-      /** What finishing has started in this tier, as sentences for the operator. Nodes before 0.4.0 send none. */
+      /** Remarks for the operator. Nodes before 0.4.0 send none, and their upgrades are finished with this request too. */
       notes: z.array(z.string()).optional(),
     }),
   },

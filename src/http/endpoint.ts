@@ -362,10 +362,10 @@ export function checkSteeringSecret({ nodeApi, nodeFindings }: HttpListenerPorts
     : refused('invalidRequest', `Nothing was changed: ${own.message}`);
 }
 
-/** Refuses a request at a node whose tier has been replaced. The code makes every client ask another node. */
-export function checkNotReplaced({ nodeApi }: HttpListenerPorts): Result<null> {
+/** Refuses a request at a node whose tier has been replaced, or is still below the base level. */
+export function checkInCharge({ nodeApi }: HttpListenerPorts): Result<null> {
   const successor = nodeApi.successor?.() ?? null;
-  return successor === null
-    ? accepted(null)
-    : refused('noLeader', replacedText(nodeApi.status().node, successor));
+  // This code makes every client ask another node.
+  if (successor !== null) return refused('noLeader', replacedText(nodeApi.status().node, successor));
+  return nodeApi.checkBaseLevel?.() ?? accepted(null);
 }

@@ -19,6 +19,7 @@ import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Refusal, type Result, refused } from '../core/primitives/refusal.ts';
 import { visibleJson } from '../core/primitives/visible-text.ts';
 import { SESSION_LIMITS } from '../core/sessions/limits.ts';
+import { isBelowBaseLevel } from '../core/state/tier/upgrade.ts';
 import { JSON_TYPE } from '../net/inbound/plain-http.ts';
 import { inSlices, oneAtATime } from '../platform/turns.ts';
 import { actionOf, actorOf, auditedOutcome, isDenial } from './audit.ts';
@@ -27,7 +28,7 @@ import { consolePolicy } from './browsers.ts';
 import { HttpConnections, listenOnRestOfLocalhost } from './connections.ts';
 import { registerConsole } from './console-files.ts';
 import {
-  checkNotReplaced,
+  checkInCharge,
   type EndpointOutcome,
   type HttpListenerPorts,
   type MetricsPage,
@@ -258,6 +259,20 @@ const LARGE_ANSWERS: ReadonlySet<Endpoint> = new Set([
 /** A replaced node still says what has happened to it, hands out the changes that its successor may lack, and can be resumed. */
 const SERVED_WHEN_REPLACED: ReadonlySet<EndpointName> = new Set(['status', 'backup', 'tierResume']);
 
+/** A node on an old release's data serves only what an operator needs for the upgrade. */
+const SERVED_BELOW_BASE_LEVEL: ReadonlySet<EndpointName> = new Set([
+  'status',
+  'nodes',
+  'backup',
+  'upgrade',
+  'upgradeFinish',
+]);
+
+function checkServed(name: EndpointName, ports: HttpListenerPorts): Result<null> {
+  const served = isBelowBaseLevel(ports.nodeApi.state()) ? SERVED_BELOW_BASE_LEVEL : SERVED_WHEN_REPLACED;
+  return served.has(name) ? accepted(null) : checkInCharge(ports);
+}
+
 function registerEndpoints(
   server: FastifyInstance,
   ports: HttpListenerPorts,
@@ -305,8 +320,8 @@ function registerEndpoint(
     url: endpoint.path,
     ...guardedBy(authorization, ENDPOINT_ACCESS[name].planPermission ?? endpoint.permission),
     handler: async (request, reply) => {
-      const inCharge = checkNotReplaced(ports);
-      if (!inCharge.ok && !SERVED_WHEN_REPLACED.has(name)) return sendRefusal(reply, inCharge.refusal);
+      const served = checkServed(name, ports);
+      if (!served.ok) return sendRefusal(reply, served.refusal);
       const query = parseQueryText(request.url);
       if (!query.ok) return sendRefusal(reply, query.refusal);
       const unwanted = refuseUnwantedBody(endpoint, request.body);

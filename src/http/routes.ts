@@ -33,7 +33,7 @@ import {
   routeOf,
 } from '../core/routing/route.ts';
 import { findTopic } from '../core/state/queries.ts';
-import { checkNotReplaced, type HttpListenerPorts, parsePart, readBarrier } from './endpoint.ts';
+import { checkInCharge, type HttpListenerPorts, parsePart, readBarrier } from './endpoint.ts';
 
 /** The query of a URL as text values. A parameter that is given twice is refused. */
 export function parseQueryText(url: string): Result<Readonly<Record<string, string>>> {
@@ -263,7 +263,7 @@ export class RouteAnswers {
     if (!asked.ok) return asked;
     const { byAddress, linearizable, hold } = asked.value;
     if (hold !== null) await this.#news.ofTopic(asked.value.query, hold);
-    const inCharge = checkNotReplaced(this.#ports);
+    const inCharge = checkInCharge(this.#ports);
     if (!inCharge.ok) return inCharge;
     if (linearizable) {
       const barrier = await readBarrier(this.#ports);

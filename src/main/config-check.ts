@@ -28,6 +28,7 @@ import {
   sentinelSettingsOf,
   webhookSettingsOf,
 } from './settings.ts';
+import { upgradeRefusals } from './upgrade-check.ts';
 import { weakSecretsOf, weakSecretWarning } from './weak-secrets.ts';
 
 export function isFirstStart({ directory, dataDirectory }: Configuration): boolean {
@@ -201,6 +202,7 @@ export async function checkMachine(configuration: Configuration): Promise<readon
       // The port may be held by this very node, or by the Sentinel that it is about to replace.
       if (codeOf(error) !== 'EADDRINUSE') refusals.push(text);
       else if (isFirstStart(configuration)) warnings.push(text);
+      else if (name === 'peer') refusals.push(...(await upgradeRefusals(configuration)));
     }
   }
   if (refusals.length > 0) throw new ConfigurationError(refusals.join('\n  '));

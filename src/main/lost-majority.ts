@@ -13,7 +13,6 @@ import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Result } from '../core/primitives/refusal.ts';
 import type { MetadataState } from '../core/state/state.ts';
 import { systemClock } from '../platform/clock.ts';
-import { createLogger } from '../platform/logger.ts';
 import { PEER_TIMING } from '../platform/peers/connection.ts';
 import { callPeer } from '../platform/peers/roll-call.ts';
 import { watchForProbes } from '../redis/probing-nodes.ts';
@@ -24,7 +23,7 @@ import { hostAndPort } from './config-schema.ts';
 import { rocketmqFilterOf } from './guards.ts';
 import { type SecretReader, secretOf } from './operator-token.ts';
 import { brokerAccessOf } from './rocketmq-access.ts';
-import { nodeTlsOf } from './security/settings.ts';
+import { rollCallerOf } from './roll-caller.ts';
 import { redisSettingsOf } from './settings.ts';
 
 /** The stopped node on this machine, and the state that its log holds. */
@@ -41,12 +40,7 @@ const secretsOf =
 
 function callVoters({ configuration, tierId, state }: Survivor): Promise<VoterFinding[]> {
   const self = nodeName(configuration.node);
-  const caller = {
-    self,
-    secret: secretOf(configuration, configuration.peerSecret, 'peerSecret'),
-    tls: nodeTlsOf(configuration).peer,
-    logger: createLogger({ level: 'silent', node: self, to: { kind: 'stderr' } }),
-  };
+  const caller = rollCallerOf(configuration, self);
   const voters = [...state.members.values()].filter(({ isLearner }) => !isLearner);
   return Promise.all(
     voters.map(async ({ name: node, site, addresses }): Promise<VoterFinding> => {

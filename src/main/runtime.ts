@@ -192,6 +192,7 @@ export class Runtime {
       stateBytes: () => this.stateBytes(),
       routesRevision: () => this.#loop.routesRevision(),
       masterStanding: (group) => this.#loop.masterStanding(group, now()),
+      checkBaseLevel: () => this.#loop.checkBaseLevel(now()),
       successor: () => this.#loop.successor(),
       meetsPredecessor: () => this.#loop.meetsPredecessor(now()),
       isCurrent: () => this.#loop.isCurrent(now()),

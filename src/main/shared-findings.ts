@@ -1,7 +1,7 @@
 /**
  * Tells the other nodes of the problems that only this node can see, such as the expiry of its certificate,
  * so that any node can report the alerts of the whole tier. The findings are piggybacked on the periodic
- * messages between nodes, in a field that older releases ignore.
+ * messages between nodes.
  */
 import { entryOf } from '../core/alerts/catalogue.ts';
 import type { NodeFinding } from '../core/node/node-health.ts';

@@ -67,6 +67,7 @@ function scenery(
     routesRevision: () => 0,
     masterStanding: () => ({ kind: 'committed' }),
     isCurrent: () => true,
+    checkBaseLevel: () => ({ ok: true, value: null }),
     evidence: () => [],
     brokerEvidence: () => [],
     nodeHealth: () => assert.fail('nobody asks'),

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect, type Socket } from 'node:net';
 import { type NodeName, nodeName } from '../../src/core/primitives/identifiers.ts';
+import { FEATURE_LEVEL } from '../../src/core/state/state-parts.ts';
 import { PROTOCOL_VERSION } from '../../src/platform/peers/codec.ts';
 import type { PeerAddress } from '../../src/platform/peers/connection.ts';
 import { FRAME, type Frame, frameOf, jsonFrame } from '../../src/platform/peers/frames.ts';
@@ -93,6 +94,7 @@ const helloOf = (node: NodeName, to: NodeName) => ({
   node,
   to,
   tierId: null,
+  featureLevel: FEATURE_LEVEL,
   instance: Math.random().toString(36),
   nonce: 'ab'.repeat(32),
 });

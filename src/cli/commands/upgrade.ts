@@ -1,7 +1,6 @@
 /** `pollux tier upgrade`: which release runs on each node, what to do next, and the end of an upgrade. */
 import { Command } from 'commander';
 import type { UpgradeAnswer } from '../../contract/upgrade.ts';
-import { LIMITS } from '../../core/primitives/limits.ts';
 import { done } from '../outcome.ts';
 import type { Complete, Subcommand } from '../register.ts';
 import { keepText, readKeepTime } from '../setting-options.ts';
@@ -21,7 +20,7 @@ const finish: Subcommand = (register) =>
       .description("enable the new release's features; afterwards no node can be downgraded")
       .option(
         '--keep-acknowledged <duration>',
-        `only for an upgrade from feature level 0: how long the existing topics keep acknowledged messages, such as 30d or forever; by default these messages are ${keepText(LIMITS.defaultKeepAcknowledgedMs)}`,
+        'only for an upgrade from feature level 0, which needs it: how long the existing topics keep acknowledged messages, such as 30d or forever',
         readKeepTime,
       ),
     async ({ ask }, { options: { keepAcknowledged } }) => {

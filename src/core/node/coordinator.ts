@@ -43,6 +43,7 @@ import type { AppliedCommand } from '../state/apply.ts';
 import { type Command, type CommandType, groupOf } from '../state/command.ts';
 import { findGroup, isLostToOtherTier } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState } from '../state/state.ts';
+import { isBelowBaseLevel } from '../state/tier/upgrade.ts';
 import { AlertSharing } from './alert-sharing.ts';
 import { auditApproval } from './approval-audit.ts';
 import { type CoordinatorRequest, handleRequest } from './client-requests.ts';
@@ -119,7 +120,7 @@ export class Coordinator {
   #leaderHeardMs = Number.NEGATIVE_INFINITY;
   #stalledMs = Number.NEGATIVE_INFINITY;
   #watched = false;
-  /** Whether the drivers were last given no targets, because this tier was replaced. */
+  /** Whether the drivers were last given no targets, because this node manages nothing. */
   #watchesNothing = false;
   /** The Redis groups whose servers or logins the driver has yet to learn. */
   readonly #toRenew = new Set<GroupKey>();
@@ -156,6 +157,11 @@ export class Coordinator {
 
   isReplaced(): boolean {
     return this.replacement.successor() !== null;
+  }
+
+  /** Whether this node neither probes nor controls any server, and names no master. */
+  managesNothing(): boolean {
+    return this.isReplaced() || isBelowBaseLevel(this.#context.state());
   }
 
   hasDoubts(): boolean {
@@ -214,7 +220,7 @@ export class Coordinator {
   tick(now: Instant, isCurrent = this.leads(now)): CoordinatorEffect[] {
     this.#now = now;
     this.#nodes.tick(now);
-    if (!this.#watched || this.#watchesNothing !== this.isReplaced()) this.#watchAll(now);
+    if (!this.#watched || this.#watchesNothing !== this.managesNothing()) this.#watchAll(now);
     else if (this.#toRenew.size > 0 && !this.#watchesNothing) this.#renewTargets(now);
     this.#updateLostSites(now);
     this.#partition.tick(now);
@@ -236,6 +242,18 @@ export class Coordinator {
       if (alerts !== null) this.#context.sendToOthers(alerts);
     }
     for (const feature of this.#features.all) feature.endTick?.(now);
+    return this.#context.takeEffects();
+  }
+
+  /** Runs no rule. The nodes only tell each other that they are up. */
+  tickBelowBaseLevel(now: Instant): CoordinatorEffect[] {
+    this.#now = now;
+    this.#nodes.tick(now);
+    if (!this.#watchesNothing) this.#watchAll(now);
+    if (now.monotonicMs - this.#lastShareMs >= SHARE_INTERVAL_MS) {
+      this.#lastShareMs = now.monotonicMs;
+      this.#sharing.share(now);
+    }
     return this.#context.takeEffects();
   }
 
@@ -299,7 +317,7 @@ export class Coordinator {
     context.refusedCommands.applied(command, result, now);
     this.#answerMove(command, result);
     auditApproval(context, applied, index);
-    if (command.type === 'tier.raiseLevel' || command.type === 'replica.note') this.#watched = false;
+    if (command.type === 'replica.note') this.#watched = false;
     if (command.type === 'tier.bootstrap' || command.type === 'member.change') context.adoptMembers();
     if (command.type === 'tier.resume' && result.ok) this.replacement.forgetMeeting();
     const key = groupOf(command);
@@ -397,7 +415,7 @@ export class Coordinator {
   }
 
   brokerHeard(heard: BrokerHeard, now: Instant): CoordinatorEffect[] {
-    this.#features.brokerSets.heard(heard, now);
+    if (!isBelowBaseLevel(this.#context.state())) this.#features.brokerSets.heard(heard, now);
     return this.#context.takeEffects();
   }
 
@@ -417,6 +435,7 @@ export class Coordinator {
 
   fromPeer(from: NodeName, message: CoordinatorMessage, now: Instant): CoordinatorEffect[] {
     const context = this.#context;
+    if (isBelowBaseLevel(context.state()) && message.type !== 'evidence') return [];
     if (isBrokerSetMessage(message)) {
       this.#features.brokerSets.fromPeer(from, message, now);
       return context.takeEffects();
@@ -641,7 +660,7 @@ export class Coordinator {
     this.#servers.forgetUndeclared();
     this.#sharing.forgetUndeclared();
     // The successor takes over no group whose servers this node still probes.
-    this.#watchesNothing = this.isReplaced();
+    this.#watchesNothing = this.managesNothing();
     this.#context.emit({
       kind: 'watch',
       targets: this.#watchesNothing ? [] : watchTargets(this.#context, now),

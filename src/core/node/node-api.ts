@@ -17,6 +17,7 @@ import {
   type SiteName,
   type Term,
 } from '../primitives/identifiers.ts';
+import type { Result } from '../primitives/refusal.ts';
 import type { RaftStatus } from '../raft/types.ts';
 import type { ShareBytes } from '../state/budget.ts';
 import type { MetadataState } from '../state/state.ts';
@@ -55,6 +56,8 @@ export type NodeApi = {
   routesRevision(): number;
   /** Whether this node can confirm that its state is up to date. If it cannot, its answers carry `stale: true`. */
   isCurrent(): boolean;
+  /** Refuses while the tier is below the feature level at which this release works. */
+  checkBaseLevel?(): Result<null>;
   /** The tier that has replaced this one, if this node knows of any. */
   successor?(): Successor | null;
   /** Whether a node of a tier that this one has replaced runs, and reaches this node. */

@@ -1,6 +1,6 @@
 /**
- * Compares the nodes' settings and clocks. Both are piggybacked on regular messages, in fields that older releases
- * ignore. Every node compares by itself, so a difference is reported even without a leader.
+ * Compares the nodes' settings and clocks. Both are piggybacked on regular messages.
+ * Every node compares by itself, so a difference is reported even without a leader.
  */
 
 import type { NodeName } from '../primitives/identifiers.ts';

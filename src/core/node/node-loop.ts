@@ -20,7 +20,7 @@ import { assert, unreachable } from '../primitives/assert.ts';
 import { term as asTerm, type GroupKey, type NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
-import { accepted, refused } from '../primitives/refusal.ts';
+import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import type { SeededRandom } from '../primitives/seeded-random.ts';
 import { createRaftCore, type RaftCore } from '../raft/raft-core.ts';
 import type { Ahead, RaftEntry, RestoredLog } from '../raft/types.ts';
@@ -29,7 +29,9 @@ import { type Command, checkLevel } from '../state/command.ts';
 import type { MetadataState } from '../state/state.ts';
 import { lowestTerm } from '../state/tier/restore.ts';
 import type { Successor } from '../state/tier/succession-state.ts';
+import { isBelowBaseLevel } from '../state/tier/upgrade.ts';
 import { AppliedState } from './applied-state.ts';
+import { BaseLevelRaise, checkBaseLevel, isServedBelowBaseLevel } from './base-level.ts';
 import { Coordinator } from './coordinator.ts';
 import type { MasterStanding } from './discovery.ts';
 import { Currency, LeaderWatch, LeaseLimit, mayDecide } from './leader-watch.ts';
@@ -136,6 +138,7 @@ export class NodeLoop {
   #persistOut: { readonly id: number; readonly sinceMs: number; readonly hasSnapshot: boolean } | null = null;
   #isSettleAsked = false;
   readonly #rest = new Rest();
+  readonly #baseLevelRaise = new BaseLevelRaise();
   /** When this node's state was last known to be up to date. */
   #currentMs = Number.NEGATIVE_INFINITY;
   readonly #snapshots: Snapshots;
@@ -178,7 +181,6 @@ export class NodeLoop {
       takeId: () => this.#takeId(),
       checkLevel: this.#checkLevel,
       unappended: () => this.#proposals.count,
-      isCurrent: (at) => this.isCurrent(at),
       decide: (requester, request, at) => this.#decide(requester, request, at),
     });
   }
@@ -310,13 +312,25 @@ export class NodeLoop {
    * commit index of the leader.
    */
   isCurrent(now: Instant): boolean {
-    if (this.#coordinator.isReplaced()) return false;
+    if (this.#coordinator.managesNothing()) return false;
     if (this.#leaderWatch.leading) return this.#coordinator.leads(now);
     return this.#currency.isCurrent(this.#applied.state().appliedIndex, now.monotonicMs);
   }
 
+  /** Like {@link isCurrent}, for a node that manages nothing and therefore has no lease. */
+  #isCaughtUp(now: Instant): boolean {
+    const status = this.#raft.status();
+    return status.role === 'leader'
+      ? mayDecide(status, this.state())
+      : this.#currency.isCurrent(this.state().appliedIndex, now.monotonicMs);
+  }
+
+  checkBaseLevel(now: Instant): Result<null> {
+    return checkBaseLevel(this.state(), () => this.#isCaughtUp(now));
+  }
+
   masterStanding(group: GroupKey, now: Instant): MasterStanding {
-    if (this.#coordinator.isReplaced()) return { kind: 'unproven' };
+    if (this.#coordinator.managesNothing()) return { kind: 'unproven' };
     return this.#coordinator.discovery.standingOf(group, this.isCurrent(now), now);
   }
 
@@ -455,9 +469,13 @@ export class NodeLoop {
       this.#out.answer(requester, reply);
     this.#clients.tick(now);
     this.#noticeLeadership(now);
+    this.#askHowCurrent(now);
+    if (isBelowBaseLevel(this.state())) {
+      this.#tickBelowBaseLevel(now);
+      return;
+    }
     this.#giveWay(now);
     this.#members.tick(now);
-    this.#askHowCurrent(now);
     this.#letInAgain(now);
     this.#proposeSuccessor(now);
     const isCurrent = this.isCurrent(now);
@@ -475,8 +493,22 @@ export class NodeLoop {
     this.#perform(this.#coordinator.tick(now, isCurrent));
   }
 
+  #tickBelowBaseLevel(now: Instant): void {
+    const state = this.state();
+    const leads = mayDecide(this.#raft.status(), state);
+    const command = leads ? this.#baseLevelRaise.takeCommand(state, now.monotonicMs) : null;
+    if (command !== null) this.#perform([{ kind: 'propose', command, requester: null }]);
+    this.#perform(this.#coordinator.tickBelowBaseLevel(now));
+  }
+
+  #admit(request: ClientRequest, now: Instant): Result<null> {
+    if (isBelowBaseLevel(this.state()))
+      return isServedBelowBaseLevel(request, this.state()) ? accepted(null) : this.checkBaseLevel(now);
+    return this.#coordinator.replacement.admit(this.#options.raft.self, request, now.monotonicMs);
+  }
+
   #request(requester: Requester, request: ClientRequest, now: Instant): void {
-    const admitted = this.#coordinator.replacement.admit(this.#options.raft.self, request, now.monotonicMs);
+    const admitted = this.#admit(request, now);
     if (admitted.ok) this.#clients.request(requester, request, now);
     else this.#out.answer(requester, admitted);
   }
@@ -484,14 +516,9 @@ export class NodeLoop {
   /** Nobody waits for the reply: the command is proposed again until it is applied. */
   #proposeSuccessor(now: Instant): void {
     if (!this.#coordinator.isReplaced()) return;
-    const status = this.#raft.status();
-    const { role, leader } = status;
+    const { role, leader } = this.#raft.status();
     // A node that lags may not have applied `tier.resume` yet, and would stop the tier again.
-    const isCaughtUp =
-      role === 'leader'
-        ? mayDecide(status, this.state())
-        : this.#currency.isCurrent(this.state().appliedIndex, now.monotonicMs);
-    const command = isCaughtUp ? this.#coordinator.replacement.takeCommand(now.monotonicMs) : null;
+    const command = this.#isCaughtUp(now) ? this.#coordinator.replacement.takeCommand(now.monotonicMs) : null;
     if (command === null) return;
     if (role === 'leader') this.#perform([{ kind: 'propose', command, requester: null }]);
     else if (leader !== null) {
@@ -642,6 +669,7 @@ export class NodeLoop {
 
   #apply(entry: RaftEntry, now: Instant): void {
     const at = { index: entry.index, term: entry.term };
+    if (isBelowBaseLevel(this.state())) this.#snapshots.noteOldEntry();
     const applied = this.#applied.apply(entry);
     this.#rest.noteApplied(applied?.command ?? null, now.monotonicMs);
     this.#snapshots.entryApplied(entry.data.byteLength);
@@ -705,7 +733,7 @@ export class NodeLoop {
     const status = this.#raft.status();
     const { term, leader, commitIndex } = status;
     const leaseUntilMs = this.#leaseLimit.update(status, this.state().appliedIndex, now.monotonicMs);
-    const leading = mayDecide(status, this.#applied.state()) && !this.#coordinator.isReplaced();
+    const leading = mayDecide(status, this.#applied.state()) && !this.#coordinator.managesNothing();
     this.#perform(this.#coordinator.leadership({ term: asTerm(term), leader, leading, leaseUntilMs }, now));
     const { leaderChanged, lostHere } = this.#leaderWatch.update(status, now.monotonicMs);
     if (lostHere) this.#out.answerAll(this.#pending.leadershipLost());

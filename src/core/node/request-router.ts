@@ -7,7 +7,6 @@ import type { Requester } from '../leader/effects.ts';
 import {
   type ClientReply,
   type ClientRequest,
-  checkAlignmentLevel,
   checkBrokerSetRequest,
   type ReplyValue,
 } from '../leader/requests.ts';
@@ -19,7 +18,6 @@ import { partyOfRequest } from '../sessions/client-quota.ts';
 import { LEADER_CHANGED } from '../sessions/registry.ts';
 import type { Command } from '../state/command.ts';
 import { checkCommand } from '../state/command-codec.ts';
-import { CONSUMERS_LEVEL } from '../state/state-parts.ts';
 import type { AppliedState } from './applied-state.ts';
 import { mayDecide } from './leader-watch.ts';
 import type { IndexedValue, OutgoingEffects, PendingRequests } from './pending-requests.ts';
@@ -66,8 +64,6 @@ type RequestRouterParts = {
   readonly checkLevel: (command: Command) => Result<null>;
   /** How many commands wait for the next append, and are not in `pending` yet. */
   readonly unappended: () => number;
-  /** Whether the applied state is known to be up to date. */
-  readonly isCurrent: (now: Instant) => boolean;
   /** Handles the request on the leader. */
   readonly decide: (requester: Requester, request: ClientRequest, now: Instant) => void;
 };
@@ -92,10 +88,7 @@ export class RequestRouter {
       if (!routed.ok) out.answer(requester, routed);
       return;
     }
-    const known =
-      request.type === 'propose'
-        ? checkLevel(request.command)
-        : checkAlignmentLevel(request, applied.state().featureLevel);
+    const known = request.type === 'propose' ? checkLevel(request.command) : accepted(null);
     if (!known.ok) {
       out.answer(requester, known);
       return;
@@ -179,14 +172,7 @@ export class RequestRouter {
   }
 
   #routeSession(requester: Requester, request: SessionRequest, now: Instant): Result<null> {
-    const { raft, applied, out, takeId, isCurrent, decide } = this.#parts;
-    if (applied.state().featureLevel < CONSUMERS_LEVEL) {
-      // This node's feature level may be stale, and `upgradeUnfinished` makes clients read without a session.
-      if (!isCurrent(now)) return refused('noLeader', NO_LEADER);
-      const why =
-        'The tier keeps no sessions before its upgrade is finished: run `pollux tier upgrade finish`.';
-      return refused('upgradeUnfinished', why);
-    }
+    const { raft, applied, out, takeId, decide } = this.#parts;
     const status = raft.status();
     if (status.role === 'leader') {
       if (!mayDecide(status, applied.state())) return refused('noLeader', TAKING_OVER);

@@ -12,6 +12,7 @@ import { LIMITS } from '../primitives/limits.ts';
 import { advance, type Steps } from '../primitives/steps.ts';
 import type { RaftCore } from '../raft/raft-core.ts';
 import { writeSnapshot } from '../state/snapshot.ts';
+import { isBelowBaseLevel } from '../state/tier/upgrade.ts';
 import { type AppliedState, type LoadedState, loadState } from './applied-state.ts';
 import type { OutgoingEffects } from './pending-requests.ts';
 import type { NodeEffect, NodeOptions } from './ports.ts';
@@ -39,6 +40,8 @@ export class Snapshots {
   #work: Work = NONE;
   #isSliceAsked = false;
   #isTooLarge = false;
+  /** Whether the log has entries that were applied by the rules of an old release. */
+  #hasOldEntries = false;
   /**
    * The size of the entries applied since the last snapshot. They stay in the log, in memory and on disk, until the
    * next one.
@@ -57,15 +60,20 @@ export class Snapshots {
     this.#bytesSinceSnapshot += bytes;
   }
 
-  /** Begins a snapshot if the log is long enough. Must not be called while a batch is being written. */
+  noteOldEntry(): void {
+    this.#hasOldEntries = true;
+  }
+
+  /** Begins a snapshot if one is due. Must not be called while a batch is being written. */
   beginIfDue(): void {
-    if (this.#work.kind !== 'none' || !this.#isLogLong() || !this.#fits()) return;
+    if (this.#work.kind !== 'none' || !this.#isDue() || !this.#fits()) return;
     const state = this.#applied.state();
     // Wait while a long log is being replayed, or the node would take one large snapshot after another.
     if (this.#raft.status().commitIndex - state.appliedIndex > LIMITS.entriesPerAppend) return;
     const steps = writeSnapshot(state, this.#applied.budget().snapshotBytes(), this.#sliceBytes);
     const written = advance(steps, this.#sliceBytes);
     this.#bytesSinceSnapshot = 0;
+    this.#hasOldEntries = false;
     if (written !== null) {
       this.#raft.compact(state.appliedIndex, written.value);
       return;
@@ -122,6 +130,7 @@ export class Snapshots {
     this.#applied.restore(must(loaded, 'a snapshot is read before it goes to the disk'));
     this.#work = NONE;
     this.#bytesSinceSnapshot = 0;
+    this.#hasOldEntries = false;
   }
 
   #write({ index, steps }: Extract<Work, { kind: 'writing' }>): void {
@@ -147,7 +156,9 @@ export class Snapshots {
     this.#isSliceAsked = true;
   }
 
-  #isLogLong(): boolean {
+  /** A small tier would keep its first commands for years, so a node also takes a snapshot once its tier has been raised. */
+  #isDue(): boolean {
+    if (this.#hasOldEntries && !isBelowBaseLevel(this.#applied.state())) return true;
     const { entriesBeforeSnapshot, bytesBeforeSnapshot = LIMITS.bytesBeforeSnapshot } = this.#options;
     const entries = this.#applied.state().appliedIndex - this.#raft.status().snapshotIndex;
     return entries >= entriesBeforeSnapshot || this.#bytesSinceSnapshot >= bytesBeforeSnapshot;

@@ -10,6 +10,7 @@ import { firstNames } from '../primitives/lists.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
 import { activeSyncSet } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState } from '../state/state.ts';
+import { isBelowBaseLevel } from '../state/tier/upgrade.ts';
 import type { NodeApi } from './node-api.ts';
 import type { ServerHealth } from './server-health.ts';
 
@@ -86,6 +87,8 @@ function* troublesOfTier(
   yield* stateTroubles(nodeApi.state());
   for (const alert of alerts.filter(isTrouble)) yield alertTrouble(alert);
   if (nodeApi.state().tierId === null) yield { isCritical: true, what: 'in no tier yet', who: self };
+  else if (isBelowBaseLevel(nodeApi.state()))
+    yield { isCritical: true, what: 'no failovers before the next step of `pollux tier upgrade`', who: self };
   else if (!nodeApi.isCurrent()) yield { isCritical: false, what: 'not current', who: self };
 }
 

@@ -1,13 +1,21 @@
 /** Endpoints that show the release of each node, and that finish a rolling upgrade. */
 
 import { ENDPOINTS } from '../../contract/endpoints.ts';
-import { LIMITS } from '../../core/primitives/limits.ts';
 import { firstNames } from '../../core/primitives/lists.ts';
-import { accepted } from '../../core/primitives/refusal.ts';
+import { accepted, refused } from '../../core/primitives/refusal.ts';
 import { withOlderFiles } from '../../core/state/groups/accounts.ts';
 import type { MetadataState } from '../../core/state/state.ts';
-import { CONSUMERS_LEVEL, GOVERNANCE_LEVEL } from '../../core/state/state-parts.ts';
-import { isUpgraded, type MemberRelease, memberReleases, planRaise } from '../../core/state/tier/upgrade.ts';
+import { BASE_LEVEL } from '../../core/state/state-parts.ts';
+import {
+  AWAITS_RAISE,
+  AWAITS_RETENTION,
+  awaitsRetention,
+  isBelowBaseLevel,
+  isUpgraded,
+  type MemberRelease,
+  memberReleases,
+  planRaise,
+} from '../../core/state/tier/upgrade.ts';
 import { type HttpListenerPorts, propose, serve } from '../endpoint.ts';
 
 const membersOf = ({ nodeApi, version, peers }: HttpListenerPorts): readonly MemberRelease[] =>
@@ -15,13 +23,6 @@ const membersOf = ({ nodeApi, version, peers }: HttpListenerPorts): readonly Mem
 
 const FINISH =
   'Run `pollux tier upgrade finish` once the new release has proven itself. No node can go back to its former release after that.';
-
-const TRIMMED = `messages that all consumer groups have acknowledged are trimmed when they are ${LIMITS.defaultKeepAcknowledgedMs / 60_000} minutes old`;
-
-const TRIMMING = `From then on, ${TRIMMED}. To keep them, add \`--keep-acknowledged 30d\` or \`--keep-acknowledged forever\`.`;
-
-const startsTrimming = ({ featureLevel, topics }: MetadataState): boolean =>
-  featureLevel < CONSUMERS_LEVEL && topics.size > 0;
 
 const SERVERS_NAMED = 10;
 
@@ -47,10 +48,11 @@ function noteOnAbsent(members: readonly MemberRelease[]): string {
 }
 
 function nextStepOf(state: MetadataState, finished: boolean, members: readonly MemberRelease[]): string {
+  if (isBelowBaseLevel(state)) return awaitsRetention(state) ? AWAITS_RETENTION : AWAITS_RAISE;
   if (finished) return `${afterFinish(state)}${noteOnAbsent(members)}`;
   const raise = planRaise(members);
   if (!raise.ok) return raise.refusal.message;
-  return startsTrimming(state) ? `${FINISH} ${TRIMMING}` : FINISH;
+  return FINISH;
 }
 
 export const upgrade = serve(ENDPOINTS.upgrade, ({ ports }) => {
@@ -65,24 +67,10 @@ export const upgrade = serve(ENDPOINTS.upgrade, ({ ports }) => {
   });
 });
 
-/** What finishing starts by itself. That depends on the feature level that the tier has before. */
-function notesOnFinishing(before: MetadataState, setsRetention: boolean): string[] {
-  const notes: string[] = [];
-  if (startsTrimming(before) && !setsRetention)
-    notes.push(
-      `From now on, ${TRIMMED}. To keep them longer, run \`pollux topic set TOPIC --keep-acknowledged DURATION\`.`,
-    );
-  if (before.featureLevel < GOVERNANCE_LEVEL)
-    notes.push(
-      'From now on, the nodes write probe messages to the masters that carry topics, unless `governance.probes.enabled` is false.',
-    );
-  return notes;
-}
-
 export const upgradeFinish = serve(ENDPOINTS.upgradeFinish, async ({ query, ports }) => {
   const members = membersOf(ports);
   const state = ports.nodeApi.state();
-  const raiseTo = async (level: number, notes: string[]) => {
+  const raiseTo = async (level: number, notes: string[] = []) => {
     const committed = await propose(ports, { type: 'tier.raiseLevel', level, ...query });
     return committed.ok ? accepted({ ...committed.value, notes }) : committed;
   };
@@ -90,6 +78,14 @@ export const upgradeFinish = serve(ENDPOINTS.upgradeFinish, async ({ query, port
   if (isUpgraded(state, members))
     return raiseTo(state.featureLevel, ['Nothing has changed, because no upgrade was left to finish.']);
   const raise = planRaise(members);
-  if (!raise.ok) return raise;
-  return raiseTo(raise.value.level, notesOnFinishing(state, query.keepAcknowledgedMs !== undefined));
+  if (raise.ok) return raiseTo(raise.value.level);
+  if (!awaitsRetention(state)) return raise;
+  // A missing node must not keep the tier from working.
+  const raised = await raiseTo(BASE_LEVEL);
+  if (!raised.ok) return raised;
+  const { code, message } = raise.refusal;
+  return refused(
+    code,
+    `The retention is set and the tier works again, but the upgrade is not finished. ${message}`,
+  );
 });

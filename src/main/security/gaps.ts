@@ -4,7 +4,6 @@ import { resolve } from 'node:path';
 import type { SecurityGap } from '../../contract/status.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
 import type { MetadataState, TierMember } from '../../core/state/state.ts';
-import { GRANTS_LEVEL } from '../../core/state/state-parts.ts';
 import type { Configuration } from '../config.ts';
 import { siteKindOf } from '../settings.ts';
 import { tlsModeOf } from './settings.ts';
@@ -89,12 +88,11 @@ export function configuredGaps(configuration: Configuration): SecurityGap[] {
   });
 }
 
-export const stateGaps = ({ enforcesGrants, applications, featureLevel }: MetadataState): SecurityGap[] =>
+export const stateGaps = ({ enforcesGrants, applications }: MetadataState): SecurityGap[] =>
   listed({
     openTopics:
       !enforcesGrants &&
       applications.size > 0 &&
-      featureLevel >= GRANTS_LEVEL &&
       `Every application may use the topics of all others: ${commandLine('secure enforce-grants', [], { plan: true })}`,
   });
 

@@ -7,7 +7,7 @@ import { hash } from 'node:crypto';
 import type { NodeApi } from '../../core/node/node-api.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
 import type { NodeName } from '../../core/primitives/identifiers.ts';
-import { findToken, ROLES_LEVEL } from '../../core/state/tier/tokens.ts';
+import { findToken } from '../../core/state/tier/tokens.ts';
 import type { Logger } from '../../platform/logger.ts';
 
 export const RECOVERY_SETTING = 'access.recoveryToken';
@@ -26,7 +26,7 @@ export function recoverToken(
 ): { close(): Promise<void> } {
   const sha256 = hash('sha256', token);
   const look = (): void => {
-    const { tokens, members, featureLevel } = nodeApi.state();
+    const { tokens, members } = nodeApi.state();
     if (!nodeApi.isCurrent()) return;
     const known = findToken(tokens, sha256);
     if (known !== null) {
@@ -42,11 +42,9 @@ export function recoverToken(
     if (2 * asking.length <= voters.length) return;
     // The name follows from the token, so the proposals of several nodes add it only once.
     const id = `recovered-${hash('sha256', sha256).slice(0, 8)}`;
-    // The command itself is understood by every release, so this works before an upgrade is finished.
-    const author =
-      featureLevel >= ROLES_LEVEL ? { recoveredBy: `root of ${asking.toSorted().join(', ')}` } : {};
+    const recoveredBy = `root of ${asking.toSorted().join(', ')}`;
     const record = { id, sha256, role: 'operator', createdWallMs: clock.now().wallMs } as const;
-    void nodeApi.submit({ type: 'propose', command: { type: 'token.add', token: record, ...author } });
+    void nodeApi.submit({ type: 'propose', command: { type: 'token.add', token: record, recoveredBy } });
   };
   const timer = setInterval(look, LOOK_EVERY_MS).unref();
   return { close: async () => clearInterval(timer) };

@@ -19,6 +19,7 @@ import { openPeerConnection, type PeerConnection, type PeerTiming } from './conn
 import { bareFrame, FRAME, frameOf, jsonFrame } from './frames.ts';
 import {
   areOfTwoTiers,
+  CONFIGURATION_CHECK,
   type Hello,
   isProof,
   objectionTo,
@@ -27,7 +28,6 @@ import {
   proofOf,
   readHello,
   readRefusal,
-  toldCode,
 } from './handshake.ts';
 
 const REPEATED_LINE_MS = 10_000;
@@ -247,6 +247,12 @@ export class PeerAcceptor {
     const { nowMs, timing, logger } = this.#options;
     const { connection, socket } = incoming;
     const { node, instance } = theirs;
+    if (node === CONFIGURATION_CHECK) {
+      // The check has read the hello, which is all that it wants. It is no refused login.
+      incoming.isRefusalLogged = true;
+      connection.end();
+      return;
+    }
     const former = this.#ready.get(node);
     const isHeard = former !== undefined && nowMs() - former.heardMs < timing.silenceMs;
     if (areOfTwoTiers(own, theirs)) this.#options.onOtherTier(theirs);
@@ -280,7 +286,7 @@ export class PeerAcceptor {
         : `refused a connection from ${remote}, which calls itself ${node}: ${PEER_REFUSALS[code]}`;
     this.#noteRefusal({ peer: node, remote, code }, meaning);
     incoming.isRefusalLogged = true;
-    connection.refuse(code, toldCode(code, theirs));
+    connection.refuse(code);
   }
 
   /** The dialling node found a problem first, and has refused this node. */

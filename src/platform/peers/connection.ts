@@ -25,8 +25,8 @@ export type PeerConnection = {
   pendingBytes(): number;
   /** Accepts frames of full size from now on. Called once the other side is authenticated. */
   allowLargeFrames(): void;
-  /** Refuses the peer for the reason `code`, and sends it the code `told`. */
-  refuse(code: PeerRefusal, told: PeerRefusal): void;
+  /** Refuses the peer for this reason, and tells it so. */
+  refuse(code: PeerRefusal): void;
   /** Closes the connection at once, and passes `why` to `onEnd`. */
   destroy(why: string): void;
   /** Flushes the pending writes, and closes the connection. */
@@ -106,9 +106,9 @@ export function openPeerConnection(socket: Socket, handlers: PeerConnectionHandl
     write,
     pendingBytes: () => socket.writableLength,
     allowLargeFrames: () => reader.setLimit(LIMITS.peerFrameBytes),
-    refuse: (code, told) => {
+    refuse: (code) => {
       why = `refused: ${PEER_REFUSALS[code]} (${code})`;
-      write([jsonFrame(FRAME.refused, { code: told })]);
+      write([jsonFrame(FRAME.refused, { code })]);
       end();
     },
     destroy,

@@ -16,13 +16,16 @@
  */
 import { createHmac, timingSafeEqual } from 'node:crypto';
 import { z } from 'zod';
-import type { NodeName } from '../../core/primitives/identifiers.ts';
+import { type NodeName, nodeName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
-import { addressSchema, countSchema, nodeNameSchema } from '../../core/state/state-parts.ts';
+import { addressSchema, BASE_LEVEL, countSchema, nodeNameSchema } from '../../core/state/state-parts.ts';
 import { type TierRank, tierRankSchema } from '../../core/state/tier/succession-state.ts';
 
 const NONCE_BYTES = 32;
 const PROOF_BYTES = 32;
+
+/** The name under which `pollux serve --check` calls the node that runs on its machine. */
+export const CONFIGURATION_CHECK = nodeName('pollux-serve-check');
 
 export type Hello = {
   readonly protocolVersion: number;
@@ -30,23 +33,24 @@ export type Hello = {
   /** Whom the dialler means to reach; the acceptor repeats the name of the dialler. */
   readonly to: string;
   readonly tierId: string | null;
-  /** The rank of the sender's tier, by which a replaced tier recognises its successor. Older releases send none. */
+  /** The rank of the sender's tier, by which a replaced tier recognises its successor. A node without a tier has none. */
   readonly rank?: TierRank | undefined;
-  /** The sender's version of pollux; null for the first release, which does not send it. */
+  /** The sender's version of pollux; null in a roll call. */
   readonly release: string | null;
-  /** The highest feature level that the sender supports; 0 for the first release. */
+  /** The highest feature level that the sender supports. */
   readonly featureLevel: number;
   /** The feature level that the tier uses, as far as the node knows. */
   readonly tierLevel: number;
   /** The log index that admitted the sender: 0 for a founder, and null while it has not taken part. */
   readonly admittedIndex: number | null;
-  /** The sender's own peer address, for a receiver whose list of members is outdated. Older releases send none. */
+  /** The sender's own peer address, for a receiver whose list of members is outdated; null in a roll call. */
   readonly address: string | null;
   /** Identifies one run of the process, to tell a reconnection from another node with the same name. */
   readonly instance: string;
   readonly nonce: string;
 };
 
+/** The defaults let the hello of any release be read, so that an old node is refused with its reason. */
 const helloSchema = z.object({
   protocolVersion: z.int(),
   node: nodeNameSchema,
@@ -68,7 +72,8 @@ export const PEER_REFUSALS = {
   wrongSecret: 'the two nodes do not hold the same tier secret; copy the secret of one to the other',
   needsTls: 'one of the two nodes enforces TLS, and the other has none; see docs/guides/tls.md',
   featureLevel:
-    'the tier has finished its upgrade, and one of the two nodes runs an older release; run the newer one there',
+    'one of the two nodes runs a release that is too old; run the newer one there. ' +
+    'A tier before 0.6.0 has to finish an upgrade to 0.6.0 first, or stop all its nodes once; see docs/CHANGELOG.md',
   otherTier: 'the two nodes belong to different tiers; check addresses and data directories',
   unknownNode:
     'the node is not a member that the other knows; check the names in both configurations, or run `pollux member add`',
@@ -118,10 +123,6 @@ export function proofOf(
 export const isProof = (payload: Buffer, expected: Buffer): boolean =>
   payload.length === 1 + PROOF_BYTES && timingSafeEqual(payload.subarray(1), expected);
 
-/** The code to send to the other side. The first release does not know `featureLevel`, so it gets `protocolVersion`. */
-export const toldCode = (code: PeerRefusal, { featureLevel }: Hello): PeerRefusal =>
-  code === 'featureLevel' && featureLevel === 0 ? 'protocolVersion' : code;
-
 export const areOfTwoTiers = (own: Hello, theirs: Hello): boolean =>
   own.tierId !== null && theirs.tierId !== null && own.tierId !== theirs.tierId;
 
@@ -129,7 +130,8 @@ export const areOfTwoTiers = (own: Hello, theirs: Hello): boolean =>
 export function objectionTo(own: Hello, theirs: Hello): PeerRefusal | null {
   if (theirs.protocolVersion !== own.protocolVersion) return 'protocolVersion';
   if (theirs.node === own.node) return 'duplicateName';
-  if (theirs.featureLevel < own.tierLevel || own.featureLevel < theirs.tierLevel) return 'featureLevel';
+  if (theirs.featureLevel < Math.max(own.tierLevel, BASE_LEVEL) || own.featureLevel < theirs.tierLevel)
+    return 'featureLevel';
   if (areOfTwoTiers(own, theirs)) return 'otherTier';
   return null;
 }

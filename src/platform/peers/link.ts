@@ -9,6 +9,7 @@
 import { performance } from 'node:perf_hooks';
 import { unreachable } from '../../core/primitives/assert.ts';
 import type { NodeName } from '../../core/primitives/identifiers.ts';
+import { pauseMs } from '../../core/primitives/instant.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { resolver } from '../../net/outbound/resolver.ts';
 import type { Logger } from '../logger.ts';
@@ -31,7 +32,6 @@ import {
   proofOf,
   readHello,
   readRefusal,
-  toldCode,
 } from './handshake.ts';
 
 /**
@@ -320,7 +320,10 @@ export class PeerLink {
       if (wasReady || this.#problem !== why) logger.warn({ peer, why }, `no connection to ${peer}: ${why}`);
       this.#problem = why;
     }
-    const backoffMs = Math.min(timing.backoffLongestMs, timing.backoffShortestMs * 2 ** this.#failures);
+    const backoffMs = pauseMs(
+      { first: timing.backoffShortestMs, longest: timing.backoffLongestMs },
+      this.#failures + 1,
+    );
     this.#failures = Math.min(this.#failures + 1, MOST_FAILURES);
     this.#timer = setTimeout(() => this.#dial(), backoffMs * (0.5 + random() / 2));
   }
@@ -374,7 +377,7 @@ export class PeerLink {
         (stage.theirs.node === peer ? this.#options.objection(stage.theirs) : 'otherNode'));
     if (objection !== null) {
       this.#failures = MOST_FAILURES;
-      connection.refuse(objection, toldCode(objection, stage.theirs));
+      connection.refuse(objection);
       return;
     }
     connection.write([proof]);

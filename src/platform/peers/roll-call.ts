@@ -5,9 +5,10 @@ import { FEATURE_LEVEL } from '../../core/state/state-parts.ts';
 import type { Logger } from '../logger.ts';
 import { PROTOCOL_VERSION } from './codec.ts';
 import { PEER_TIMING, type PeerAddress, type PeerTls } from './connection.ts';
+import type { Hello } from './handshake.ts';
 import { PeerLink } from './link.ts';
 
-type Caller = {
+export type RollCaller = {
   readonly self: NodeName;
   readonly secret: string;
   readonly tls: PeerTls | null | undefined;
@@ -16,7 +17,7 @@ type Caller = {
 
 export type RollCallAnswer =
   /** A node has proven the peer secret. Its tier is null if it has joined none yet. */
-  | { readonly kind: 'proven'; readonly tierId: string | null }
+  | ({ readonly kind: 'proven' } & Pick<Hello, 'tierId' | 'featureLevel' | 'tierLevel'>)
   /** A process runs there, but the handshake has failed, as with an expired certificate or another secret. */
   | { readonly kind: 'refusing'; readonly why: string }
   /** The host has answered that nothing listens at the port. */
@@ -28,7 +29,7 @@ export type RollCallAnswer =
 export function callPeer(
   peer: NodeName,
   address: PeerAddress,
-  { self, ...access }: Caller,
+  { self, ...access }: RollCaller,
 ): Promise<RollCallAnswer> {
   const nobody = randomUUID();
   return new Promise((resolve) => {
@@ -38,6 +39,8 @@ export function callPeer(
       clearTimeout(timer);
       setImmediate(() => resolve(link.close().then(() => answer)));
     };
+    const proven = ({ tierId, featureLevel, tierLevel }: Hello): void =>
+      finish({ kind: 'proven', tierId, featureLevel, tierLevel });
     const timer = setTimeout(() => finish(failure), PEER_TIMING.handshakeMs);
     const link = new PeerLink({
       ...access,
@@ -46,12 +49,12 @@ export function callPeer(
       random: Math.random,
       addresses: () => [address],
       // Only a node that has joined no tier gets this far.
-      objection: ({ tierId }) => {
-        finish({ kind: 'proven', tierId });
+      objection: (theirs) => {
+        proven(theirs);
         return 'otherTier';
       },
       onRetired: () => undefined,
-      onOtherTier: ({ tierId }) => finish({ kind: 'proven', tierId }),
+      onOtherTier: proven,
       onPortClosed: () => {
         failure = { kind: 'absent' };
       },

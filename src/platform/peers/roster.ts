@@ -5,7 +5,9 @@
  * A node that lags may not know the current leader, or its address. So each hello announces the sender's address, and a
  * sender that was admitted after this node's applied index is a guest until this node has caught up.
  */
+
 import { splitAddress } from '../../core/primitives/address.ts';
+import { BoundedMap } from '../../core/primitives/bounded-map.ts';
 import type { NodeName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { MetadataState } from '../../core/state/state.ts';
@@ -27,7 +29,7 @@ export class PeerRoster {
   readonly #configured: ReadonlyMap<NodeName, PeerAddress>;
   readonly #known: () => KnownMembers;
   /** What the most recent peers have announced, the oldest first. */
-  readonly #announced = new Map<NodeName, Announced>();
+  readonly #announced = new BoundedMap<NodeName, Announced>(LIMITS.tierMembers);
 
   constructor(self: NodeName, configured: ReadonlyMap<NodeName, PeerAddress>, known: () => KnownMembers) {
     this.#self = self;
@@ -85,9 +87,6 @@ export class PeerRoster {
   /** Records what an admitted peer has announced. */
   heard({ node, admittedIndex, address }: Hello): void {
     if (address === null) return;
-    this.#announced.delete(node);
     this.#announced.set(node, { address: parsed(address), admittedIndex: admittedIndex ?? 0 });
-    const [oldest] = this.#announced.keys();
-    if (oldest !== undefined && this.#announced.size > LIMITS.tierMembers) this.#announced.delete(oldest);
   }
 }

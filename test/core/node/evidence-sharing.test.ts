@@ -2,14 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { NodeName } from '../../../src/core/primitives/identifiers.ts';
-import { FEATURE_LEVEL, GOVERNANCE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { addRequest, GroupTier, KEY, NODES } from '../failover/redis/adopted-group.ts';
 import { A2, B1, M } from '../failover/redis/fake-servers.ts';
 
 const STEADY_MS = 5_000;
 
-function pacedGroup(level = FEATURE_LEVEL) {
-  const group = new GroupTier(undefined, 1, level);
+function pacedGroup() {
+  const group = new GroupTier();
   const { tier } = group;
   const steady = new Map<NodeName, { readonly master: string | null; dueMs: number; probedMs: number }>();
   const sent = { observations: 0 };
@@ -97,12 +96,6 @@ test('a follower that hears no leader watches closely', () => {
   const [follower = assert.fail()] = group.others;
   tier.cut.add(`${group.leader}>${follower}`);
   group.until(() => !steady.has(follower), 'close watch', 1_000);
-});
-
-test('no group is steady while nodes of an earlier release may take part', () => {
-  const { tier, steady } = pacedGroup(GOVERNANCE_LEVEL - 1);
-  tier.run(20_000);
-  assert.equal(steady.size, 0);
 });
 
 test('a node that restarts gets the results that hold at the other nodes without waiting for their repetition', () => {

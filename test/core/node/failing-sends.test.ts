@@ -144,13 +144,3 @@ test('a new leader keeps the alert, and does not count what it has not seen', ()
   leader.watch.leadershipChanged();
   assert.equal(leader.run(3, 'unknown'), 'default/shop');
 });
-
-test('clients are asked for their diagnosis only once every node accepts it', () => {
-  const world = new World();
-  const wanted = [9, 10].map((featureLevel) => {
-    world.node.store.featureLevel = featureLevel;
-    const reply = world.ask({ type: 'clientSession', cluster, report: reportOf('one', { consumer: null }) });
-    return reply.ok && reply.value.kind === 'sessionOrders' && reply.value.orders.wantsDiagnosis;
-  });
-  assert.deepEqual(wanted, [undefined, true]);
-});

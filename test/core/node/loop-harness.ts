@@ -398,6 +398,7 @@ export class LoopHarness {
             httpUrl: 'http://127.0.0.1:1',
           })),
           token: { id: `token-of-${self}`, sha256: 'a'.repeat(64), role: 'operator', createdWallMs: 0 },
+          level: FEATURE_LEVEL,
         },
         idPrefix: self,
         probeIntervalMs: PROBE_EVERY_MS,
@@ -413,10 +414,7 @@ export class LoopHarness {
 }
 
 /** A harness with a leader that may act, and a tier that is founded. Like a new tier, it has the newest feature level by default. */
-export function foundedTier(
-  options: HarnessOptions = {},
-  featureLevel = FEATURE_LEVEL,
-): {
+export function foundedTier(options: HarnessOptions = {}): {
   readonly tier: LoopHarness;
   readonly leader: NodeName;
 } {
@@ -427,13 +425,6 @@ export function foundedTier(
   });
   const leader = tier.leader();
   if (leader === null) throw new Error('no leader was elected');
-  if (featureLevel > 0) {
-    const raised = tier.ask(leader, {
-      type: 'propose',
-      command: { type: 'tier.raiseLevel', level: featureLevel },
-    });
-    if (!raised.ok) throw new Error(raised.refusal.message);
-    tier.runUntil(() => PLACES.every(({ node }) => tier.loop(node).state().featureLevel === featureLevel));
-  }
+  tier.runUntil(() => PLACES.every(({ node }) => tier.loop(node).state().tierId !== null));
   return { tier, leader };
 }

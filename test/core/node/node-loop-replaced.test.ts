@@ -13,9 +13,6 @@ function foundTier(options: HarnessOptions = {}) {
   const harness = new LoopHarness(options);
   assert.ok(harness.runUntil(() => NODES.every((node) => harness.loop(node).state().tierId !== null)));
   const leader = harness.leader() ?? assert.fail();
-  assert.ok(
-    harness.ask(leader, { type: 'propose', command: { type: 'tier.raiseLevel', level: FEATURE_LEVEL } }).ok,
-  );
   const origin = harness.loop(leader).state().tierId ?? assert.fail();
   const rank = { id: RESUME.successorId, origin, epoch: epoch(70_000_000) };
   return {

@@ -82,7 +82,6 @@ test('a command that the leader may not know is not passed on', () => {
     takeId: () => 1,
     checkLevel: () => refused('upgradeUnfinished', 'not yet'),
     unappended: () => 0,
-    isCurrent: () => true,
     decide: () => assert.fail('nothing is decided'),
   });
   router.request({ kind: 'local', requestId: 1 }, putKeyValue('n'), { monotonicMs: 0, wallMs: 0 });

@@ -30,12 +30,6 @@ const report = (...parts: Parameters<typeof reportOf>): ClientRequest => ({
 const outcomeOf = (reply: ClientReply | null) =>
   reply?.ok === true ? reply.value.kind : reply?.refusal.code;
 
-test('nothing is passed on before the upgrade is finished', () => {
-  const { tier } = foundedTier({}, 0);
-  tier.run(500);
-  assert.equal(outcomeOf(tier.reply(tier.hand(tier.follower(), report('s1')))), 'upgradeUnfinished');
-});
-
 test('each request and its answer pass the wire between nodes', () => {
   const { tier } = tierWithTopic();
   tier.onSend = (_, message) => assert.ok(decodePeerMessage(Buffer.concat(encodePeerMessage(message))).ok);

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { nodeName } from '../../../src/core/primitives/identifiers.ts';
+import { BASE_LEVEL, FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import {
   type Hello,
   isProof,
@@ -9,7 +10,6 @@ import {
   proofOf,
   readHello,
   readRefusal,
-  toldCode,
 } from '../../../src/platform/peers/handshake.ts';
 
 const hello: Hello = {
@@ -18,7 +18,7 @@ const hello: Hello = {
   to: 'idc-b-1',
   tierId: null,
   release: '1.2.3',
-  featureLevel: 1,
+  featureLevel: FEATURE_LEVEL,
   tierLevel: 0,
   admittedIndex: null,
   address: null,
@@ -69,14 +69,12 @@ describe('peer handshake', () => {
     assert.equal(readHello(Buffer.from('?{')), null);
   });
 
-  it('understands the hello of release 793f217, which says nothing of its program', () => {
+  it('refuses release 793f217, whose hello says nothing of its program, with the upgrade step', () => {
     const { release: _release, featureLevel: _level, tierLevel: _tierLevel, ...former } = hello;
     const read = readHello(payloadOf(former));
     assert.ok(read !== null);
-    assert.deepEqual(read, { ...former, release: null, featureLevel: 0, tierLevel: 0 });
-    assert.equal(toldCode('featureLevel', read), 'protocolVersion', 'a code that it has a meaning for');
-    assert.equal(toldCode('featureLevel', hello), 'featureLevel');
-    assert.equal(toldCode('otherTier', read), 'otherTier');
+    assert.equal(objectionTo({ ...hello, node: nodeName('idc-b-1') }, read), 'featureLevel');
+    assert.match(PEER_REFUSALS.featureLevel, /upgrade to 0\.6\.0 first, or stop all its nodes/);
   });
 
   it('reads back every refusal, and nothing that is none', () => {
@@ -91,12 +89,13 @@ describe('peer handshake', () => {
     ['another version', hello, { ...other, protocolVersion: 2 }, 'protocolVersion'],
     [
       'a release too old for its tier',
-      { ...hello, tierLevel: 1 },
-      { ...other, featureLevel: 0 },
+      { ...hello, tierLevel: FEATURE_LEVEL },
+      { ...other, featureLevel: BASE_LEVEL },
       'featureLevel',
     ],
-    ['a tier too new for itself', hello, { ...other, tierLevel: 2 }, 'featureLevel'],
-    ['nothing against an old release before that', hello, { ...other, featureLevel: 0 }, null],
+    ['a tier too new for itself', hello, { ...other, tierLevel: FEATURE_LEVEL + 1 }, 'featureLevel'],
+    ['nothing against the previous release before that', hello, { ...other, featureLevel: BASE_LEVEL }, null],
+    ['a release before the previous one', hello, { ...other, featureLevel: BASE_LEVEL - 1 }, 'featureLevel'],
     ['its own name', hello, { ...hello, instance: 'another' }, 'duplicateName'],
     ['another tier', { ...hello, tierId: 'x' }, { ...other, tierId: 'y' }, 'otherTier'],
     ['nothing against a newcomer', { ...hello, tierId: 'x' }, other, null],

@@ -104,8 +104,8 @@ describe('TCP transport: who is let in', () => {
   it('refuses a node that does not know what the tier uses, and says so on both sides', async () => {
     const pair = await startPair({ tierLevel: () => FEATURE_LEVEL + 1 }, {});
     await Promise.all([
-      pair.one.logger.says(/warn: .*the tier has finished its upgrade/),
-      pair.other.logger.says(/warn: .*the tier has finished its upgrade/),
+      pair.one.logger.says(/warn: .*runs a release that is too old/),
+      pair.other.logger.says(/warn: .*runs a release that is too old/),
     ]);
     assertApart(pair);
   });

@@ -1,13 +1,20 @@
 /**
  * Finishing an upgrade. While nodes are replaced one by one, releases run side by side and each node can be rolled
- * back. Once all nodes support a feature level, that level is committed, and its features come into use.
+ * back. Once all nodes support a feature level, that level is committed, and its features come into use. A tier below
+ * {@link BASE_LEVEL} does nothing until it has reached that level.
  */
 import { z } from 'zod';
 import type { NodeName } from '../../primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
 import { type MetadataState, type MutableMetadata, retentionSchema } from '../state.ts';
-import { CONSUMERS_LEVEL, FEATURE_LEVEL, featureLevelSchema, type Replicated } from '../state-parts.ts';
+import {
+  BASE_LEVEL,
+  CONSUMERS_LEVEL,
+  FEATURE_LEVEL,
+  featureLevelSchema,
+  type Replicated,
+} from '../state-parts.ts';
 
 /**
  * Raises the feature level. {@link planRaise} ensures that all members support the new level, and so can
@@ -16,9 +23,8 @@ import { CONSUMERS_LEVEL, FEATURE_LEVEL, featureLevelSchema, type Replicated } f
 const raiseLevelSchema = z.strictObject({
   type: z.literal('tier.raiseLevel'),
   level: featureLevelSchema,
-  /** Set by the leader of a new tier: consumer groups must be declared before they read. */
+  /** Only the logs of releases before 0.7.0 have these two settings of a new tier here, and not in `tier.bootstrap`. */
   refusesUndeclared: z.literal(true).optional(),
-  /** Set by that node if its configuration has `access.enforceGrants`. */
   enforcesGrants: z.literal(true).optional(),
   /**
    * The retention to set on all existing topics. Trimming starts at this level, so a later command could be too
@@ -54,10 +60,31 @@ function raiseLevel(store: MutableMetadata, command: RaiseLevel): Result<null> {
 
 export const UPGRADE_COMMANDS = [commandRule(raiseLevelSchema, raiseLevel, 'nothing')] as const;
 
+/** Whether the state is an old release's, on which no rule may act. A node that replays an old log passes through such states. */
+export const isBelowBaseLevel = ({
+  tierId,
+  featureLevel,
+}: Pick<MetadataState, 'tierId' | 'featureLevel'>): boolean => tierId !== null && featureLevel < BASE_LEVEL;
+
+/** Whether a raise would start the trimming of existing Streams, so that an operator has to choose their retention first. */
+export const awaitsRetention = ({
+  featureLevel,
+  topics,
+}: Pick<MetadataState, 'featureLevel' | 'topics'>): boolean =>
+  featureLevel < CONSUMERS_LEVEL && topics.size > 0;
+
+export const AWAITS_RETENTION =
+  'The tier serves no routes and fails nothing over until you choose how long its topics keep acknowledged messages, because this release trims them. ' +
+  'Run `pollux tier upgrade finish --keep-acknowledged forever`, or give a duration such as 30d.';
+
+export const AWAITS_RAISE =
+  `This node serves no routes and fails nothing over until a leader has raised its tier to feature level ${BASE_LEVEL}. ` +
+  'That needs a majority of nodes with version 0.6.0 or newer. If the others run an older release, stop all nodes, and start them with this one.';
+
 /** A peer's release, as it stated in its last handshake. */
 export type PeerRelease = {
   readonly connected: boolean;
-  /** The peer's version. Null for the first release, whose handshake has none. */
+  /** The peer's version. Null before the first connection. */
   readonly release: string | null;
   /** The highest feature level that the peer supports. Null before the first connection. */
   readonly featureLevel: number | null;

@@ -19,6 +19,7 @@ import type { Steps } from '../../../core/primitives/steps.ts';
 import type { Application } from '../../../core/state/applications/application.ts';
 import { isManagedRedis } from '../../../core/state/queries.ts';
 import { setsMeantBy } from '../../../core/state/rocketmq/broker-set-queries.ts';
+import { AWAITS_RAISE, isBelowBaseLevel } from '../../../core/state/tier/upgrade.ts';
 import type { QueueChangeView } from '../../../core/state/topic-view.ts';
 import { REMINDERS, remindersOf } from '../../applications/reminders.ts';
 import type { StreamsTask } from '../../brokers/host.ts';
@@ -248,6 +249,7 @@ export class Governance implements GovernancePort {
 
   /** Takes a message from the worker of another node. */
   received(from: NodeName, bytes: Uint8Array): void {
+    if (this.#isBelowBaseLevel()) return;
     // Copy the bytes first. They are a view of a larger buffer, which would otherwise be sent to the worker as a whole.
     void this.#worker.started()?.receive(from, Uint8Array.from(bytes));
   }
@@ -274,6 +276,7 @@ export class Governance implements GovernancePort {
    * needs it, or if the operators have a webhook.
    */
   #watchWorker(): void {
+    if (this.#isBelowBaseLevel()) return;
     const state = this.#ports.nodeApi.state();
     const { namedSets, topics, applications, externalClusters, groups, serviceHosts } = state;
     this.#ledMs = this.#leads() ? this.#ledMs + WATCH_EVERY_MS : 0;
@@ -361,6 +364,11 @@ export class Governance implements GovernancePort {
     );
   }
 
+  /** The worker does not start on the state of an old release. */
+  #isBelowBaseLevel(): boolean {
+    return isBelowBaseLevel(this.#ports.nodeApi.state());
+  }
+
   #leads(): boolean {
     return this.#ports.nodeApi.status().role === 'leader';
   }
@@ -375,6 +383,7 @@ export class Governance implements GovernancePort {
     ask: (worker: RemoteWorker) => Promise<Result<Value>>,
     options = { changes: false },
   ): Promise<Result<Value>> {
+    if (this.#isBelowBaseLevel()) return refused('noLeader', AWAITS_RAISE);
     if (this.#readers >= GOVERNANCE_LIMITS.readersAtOnce)
       return refused(
         'overloaded',

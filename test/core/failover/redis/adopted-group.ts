@@ -62,11 +62,11 @@ export class GroupTier {
   /** What becomes of control; the servers carry it out unless a test comes between. */
   control: (request: ControlRequest, node: NodeName) => ControlOutcome;
 
-  constructor(servers = new FakeServers(), seed = 1, featureLevel?: number) {
+  constructor(servers = new FakeServers(), seed = 1) {
     this.servers = servers;
     this.control = servers.control;
     const control = (request: ControlRequest, node: NodeName): ControlOutcome => this.control(request, node);
-    this.tier = foundedTier({ seed, probe: servers.probe, control }, featureLevel).tier;
+    this.tier = foundedTier({ seed, probe: servers.probe, control }).tier;
     servers.nowMs = () => this.tier.now.monotonicMs;
   }
 
