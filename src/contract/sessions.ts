@@ -29,7 +29,7 @@ const totalsShape = {
   failed: countSchema,
   retried: countSchema,
   deadLetters: countSchema,
-  /** Sends or handlers that took over 800 ms. A client reports it only after an answer with `wantsSlow`. */
+  /** Sends or handlers that took over 800 ms. */
   slow: countSchema.optional(),
 };
 
@@ -52,19 +52,6 @@ const reportedQueuesSchema = z
   .max(REPORT_LIMITS.queueSets);
 
 const rateSchema = z.number().min(0).max(REPORT_LIMITS.perSecond);
-const gapMsSchema = countSchema.max(REPORT_LIMITS.gapMs);
-
-const reportedGapsSchema = z
-  .array(
-    z.strictObject({
-      group: brokerNameSchema,
-      ended: z
-        .array(z.strictObject({ durationMs: gapMsSchema, endedMsAgo: gapMsSchema }))
-        .max(REPORT_LIMITS.gapsPerGroup),
-      openMs: gapMsSchema.nullable(),
-    }),
-  )
-  .max(REPORT_LIMITS.gapGroups);
 
 const failingSendsSchema = z.strictObject({
   topic: nameSchema,
@@ -108,7 +95,6 @@ const sessionReportSchema = z.strictObject({
   }),
   gateway: z.strictObject(gatewayShape).optional(),
   refusedLogin: z.strictObject({ gateway: addressSchema, group: nameSchema }).optional(),
-  gaps: reportedGapsSchema.optional(),
   rates: z
     .array(
       z.strictObject({ name: nameSchema, perSecond: rateSchema, isHeldBack: z.boolean(), share: rateSchema }),
@@ -147,7 +133,6 @@ export const sessionAssignmentSchema = z.object({
   routesIndex: countSchema,
   problems: problemsSchema,
   deniedTopics: listOf(knownNameSchema).optional(),
-  wantsGaps: z.boolean().optional(),
   shares: listOf(z.object({ name: z.string(), perSecond: z.number(), isLimit: z.boolean() })).optional(),
   takesGateway: z.boolean().optional(),
   wantsSlow: z.boolean().optional(),

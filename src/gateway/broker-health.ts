@@ -149,10 +149,7 @@ export class BrokerHealth {
     if (lockOut !== null) this.#ports.onLockedOut(lockOut);
   }
 
-  /**
-   * Reports a refused login to the tier. The report gets a separate session, because nodes of earlier releases refuse
-   * such a report.
-   */
+  /** Reports a refused login to the tier, in a session that lasts as long as the broker refuses it. */
   #startReport({ name, topic }: LoginTarget, caller: GatewayCaller): Session {
     const options = optionsFor(this.#ports.clients, caller);
     const presence = { isBackground: true };
@@ -165,7 +162,6 @@ export class BrokerHealth {
         onAssignment: ignore,
         onRefusal: ignore,
         onProblem: ignore,
-        onNoSessions: ignore,
       },
       { time: systemTime(presence), tier: systemTier(options, new RouteClient(options), presence) },
     );

@@ -1,6 +1,8 @@
 /** Checks callers' tokens at the tier. The gateway has the brokers' passwords, so it has to enforce the roles itself. */
+
 import type { ConnectionOptions } from 'node:tls';
 import { type Grant, grantText, hasExpired, hasPermission, rolesText } from '../core/access/roles.ts';
+import { BoundedMap } from '../core/primitives/bounded-map.ts';
 import { accepted, type Refusal, type Result, refused } from '../core/primitives/refusal.ts';
 import { fetchThrough, TlsRefusedError } from '../net/outbound/fetch.ts';
 import { resolver } from '../net/outbound/resolver.ts';
@@ -13,6 +15,8 @@ export type TierAccess = {
   readonly nodeTls?: ConnectionOptions | undefined;
 };
 
+type KnownToken = { readonly caller: GatewayCaller; readonly confirmedMs: number };
+
 const BEARER = /^Bearer +([\x21-\x7e]{1,512})$/i;
 const CHECK_TIMEOUT_MS = 2_000;
 /** A busy tier must not count as absent, so a check in the background asks once more, and waits longer. */
@@ -24,7 +28,7 @@ export class Callers {
   readonly #tier: TierAccess;
   readonly #onRevoked: (token: string, refusal: Refusal) => void;
   readonly #fetch: typeof fetch;
-  readonly #known = new Map<string, { readonly caller: GatewayCaller; readonly confirmedMs: number }>();
+  readonly #known = new BoundedMap<string, KnownToken>(GATEWAY_LIMITS.tokens);
   readonly #checks = new Map<string, Promise<Result<GatewayCaller>>>();
 
   /** `onRevoked` is called when the tier refuses a token: it was revoked or rotated, has expired, or was never valid. */
@@ -121,8 +125,6 @@ export class Callers {
         'notPermitted',
         `The token ${grant.name} (${grantText(grant)}) may not send or consume. That needs the role ${rolesText('join')}.`,
       );
-    const [oldest = ''] = this.#known.keys();
-    if (this.#known.size >= GATEWAY_LIMITS.tokens) this.#known.delete(oldest);
     const caller = { ...grant, token };
     this.#known.set(token, { caller, confirmedMs: performance.now() });
     return accepted(caller);

@@ -3,7 +3,9 @@
  * it only for a session of the same consumer group, and only to a token of that group. The token itself is never passed
  * on.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises';
+import { BoundedMap } from '../core/primitives/bounded-map.ts';
 import { messageOf } from '../core/primitives/error-message.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import type { GatewayAddress } from '../core/streams/session-messages.ts';
@@ -50,7 +52,7 @@ function holderAt({ address, certificate }: GatewayAddress): Holder {
 
 export class Forwarding {
   readonly #tier: ClientOptions;
-  readonly #holders = new Map<string, Promise<Result<Holder>>>();
+  readonly #holders = new BoundedMap<string, Promise<Result<Holder>>>(LIMITS.known);
 
   constructor(tier: ClientOptions) {
     this.#tier = tier;
@@ -60,8 +62,7 @@ export class Forwarding {
     const key = `${session} ${settlement.consumerGroup} ${token}`;
     const known = this.#holders.get(key);
     const finding = known ?? this.#find(token, session, settlement.consumerGroup);
-    const [oldest = ''] = this.#holders.set(key, finding).keys();
-    if (this.#holders.size > LIMITS.known) this.#holders.delete(oldest);
+    this.#holders.set(key, finding);
     const holder = await finding;
     const settled = holder.ok ? await holder.value(settlement) : holder;
     if (!settled.ok || (holder.ok && holder.value === GONE)) this.#holders.delete(key);
@@ -79,11 +80,8 @@ export class Forwarding {
       parameters: { consumerGroup },
       query: { cluster: this.#tier.cluster },
     });
-    if (!answer.ok && answer.failure.kind === 'refused') {
-      const { refusal } = answer.failure;
-      // Nodes before 0.3.0 do not have the endpoint that lists gateways.
-      return refusal.code === 'unknownPath' ? accepted(GONE) : { ok: false, refusal };
-    }
+    if (!answer.ok && answer.failure.kind === 'refused')
+      return { ok: false, refusal: answer.failure.refusal };
     const found = answer.ok && answer.value.gateways.find((one) => one.session === session);
     if (found) return accepted(holderAt(found));
     if (!answer.ok || !answer.value.isComplete)
@@ -91,8 +89,8 @@ export class Forwarding {
         'noLeader',
         'The tier cannot say now which gateway holds these messages. Try again shortly.',
       );
-    // Ask once more after a pause. A gateway announces its address only with its session's second report, and may have
-    // delivered a message before that.
+    // Ask once more after a pause. A gateway of 0.6.0 announces its address only with its session's second report, and
+    // may have delivered a message before that.
     return looksAgain
       ? sleep(LIMITS.lookAgainMs).then(() => this.#find(token, session, consumerGroup, false))
       : accepted(GONE);

@@ -48,8 +48,14 @@ export function parse<Schema extends z.ZodType>(
     : { ok: false, refusal: refusalOfIssues(part, input, parsed.error.issues) };
 }
 
-/** The gateway passes a node's refusal on. If it does not know the code, it answers with 502 Bad Gateway. */
-export const GATEWAY_STATUS = openTable(REFUSAL_STATUS, () => 502);
+/**
+ * The gateway passes a node's refusal on. If it does not know the code, it answers with 502 Bad Gateway. A tier refuses
+ * a gateway with `upgradeUnfinished` only until it serves again, so the caller should retry.
+ */
+export const GATEWAY_STATUS = openTable(
+  { ...REFUSAL_STATUS, upgradeUnfinished: REFUSAL_STATUS.noLeader },
+  () => 502,
+);
 
 function statusOf(outcome: SendOutcome): number {
   if (outcome.kind !== 'refused') return outcome.kind === 'acknowledged' ? 200 : REFUSAL_STATUS.timedOut;

@@ -9,7 +9,7 @@ import { GATEWAY_LIMITS } from './limits.ts';
 
 const SIGNATURE_CHARACTERS = 22;
 
-/** Returns the session id in a receipt, or null for a receipt of a gateway before 0.3.0, which has none. */
+/** Returns the session id in a receipt, or null if the text is no receipt. */
 export function sessionOfReceipt(receipt: string): string | null {
   const [session = ''] = receipt.split('.');
   return isProvenSessionId(session) ? session : null;

@@ -127,7 +127,6 @@ const SESSION_REPORT = [
   ...within('measures', ['succeeded', 'failed', 'retried', 'deadLetters', 'slow', 'durationMs', 'sizeBytes']),
   ...within('gateway', ['address', 'certificate']),
   ...within('refusedLogin', ['gateway', 'group']),
-  ...within('gaps', ['group', 'ended.durationMs', 'ended.endedMsAgo', 'openMs']),
   ...within('rates', ['name', 'perSecond', 'isHeldBack', 'share']),
   ...within('failingSends', ['topic', 'failed', 'succeeded', 'forMs', 'lastMsAgo', 'code']),
   'lacksPackages',

@@ -1,6 +1,5 @@
 /** The public consumer: it checks the options, and runs a member of `consuming/` on real clocks and sockets. */
 import { accepted, type Refusal, type Result, refused } from '../core/primitives/refusal.ts';
-import type { Queue } from '../core/streams/session-messages.ts';
 import { forSingleMessages, type Handling } from './consuming/batches.ts';
 import {
   DEMAND,
@@ -137,25 +136,10 @@ export class Consumer<Value = unknown> {
       openStandby: systemStandbys(options),
       openSource: (place, reader) => SOURCES[place.cluster.kind](place, options, reader),
       lacksPackages: kindsWithoutClient(),
-      allocate: (topic) => this.#allocate(topic, settings),
     });
     this.#member = member;
     if (options.signal != null) this.#leaveSignal = onAbort(options.signal, () => void this.close());
     untraced(() => member.start());
     return accepted(null);
-  }
-
-  async #allocate(
-    topic: string,
-    { member, idc, consumerGroup }: MemberSettings,
-  ): Promise<Result<readonly Queue[]>> {
-    const answer = await this.#routes.allocate(
-      topic,
-      this.#options.members ?? [{ member, idc }],
-      consumerGroup,
-    );
-    if (!answer.ok) return answer;
-    const queues = answer.value.assignments.find((one) => one.member === member)?.queues ?? [];
-    return accepted(queues.map(({ group, queue }) => ({ topic, group, queue })));
   }
 }

@@ -1,4 +1,6 @@
 /** The SDK's limits. Those that it shares with the pollux nodes are in core/primitives. */
+import { pauseMs } from '../core/primitives/instant.ts';
+
 export const SDK_LIMITS = {
   /** How a client keeps to its shares of rate limits. */
   rates: {
@@ -84,8 +86,7 @@ export const SDK_LIMITS = {
   /** The most attempts of one send, even if its timeout has not expired. */
   attemptsPerSend: 100,
   /** First and longest pause between two attempts; each pause is about twice the one before. */
-  backoffFirstMs: 20,
-  backoffLongestMs: 500,
+  attemptPauseMs: { first: 20, longest: 500 },
   /**
    * A write that gets NOREPLICAS is retried at once this often. After `shortForMs` of such errors the channel closes.
    */
@@ -156,8 +157,6 @@ export const SDK_LIMITS = {
   reportGapMs: 500,
   /** The backoff after a failed report. */
   reportPauseMs: { first: 25, longest: 1_000 },
-  /** How often a client checks whether pollux nodes that were too old for sessions have been upgraded. */
-  noSessionsAgainMs: 2_000,
   /** Longest that a client waits for the answer to its last report. */
   leaveMs: 750,
   /** A client reports a `clockSkew` problem if its clock differs from that of pollux by more than this. */
@@ -189,6 +188,5 @@ export function pause(durationMs: number, signal?: AbortSignal): Promise<void> {
 
 /** The pause before attempt `attempt + 1`: exponential backoff with a cap and with jitter. */
 export function backoffMs(attempt: number): number {
-  const doubled = SDK_LIMITS.backoffFirstMs * 2 ** Math.min(attempt - 1, 16);
-  return Math.min(doubled, SDK_LIMITS.backoffLongestMs) * (0.5 + Math.random() / 2);
+  return pauseMs(SDK_LIMITS.attemptPauseMs, attempt) * (0.5 + Math.random() / 2);
 }

@@ -72,6 +72,7 @@ export const PASSING_REFUSALS: ReadonlySet<string> = new Set<RefusalCode>([
   'rateLimited',
   'timedOut',
   'stale',
+  'upgradeUnfinished',
 ]);
 
 const resolvingFetch = fetchThrough(resolver);

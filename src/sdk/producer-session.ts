@@ -16,12 +16,6 @@ import { type ClientMeter, Session } from './session.ts';
 import { systemTier, systemTime } from './system-ports.ts';
 import { WriteGrants } from './write-grants.ts';
 
-const NOT_UPGRADED: Refusal = {
-  code: 'upgradeUnfinished',
-  message:
-    'This tier would never deliver a delayed message. Upgrade its nodes, then run `pollux tier upgrade finish`.',
-};
-
 const unconfirmed = (why: string): string =>
   `The tier has not confirmed that it delivers delayed messages. ${why}`;
 
@@ -31,8 +25,8 @@ export class ProducerSession {
   /** The topics for which the last report had no grant. */
   deniedTopics: readonly string[] = [];
   /**
-   * Why delayed messages are refused. Null once pollux has accepted a session report: nodes that support sessions also
-   * deliver delayed messages.
+   * Why delayed messages are refused. Null once pollux has accepted a session report, which shows that the tier runs
+   * and will deliver them.
    */
   delayRefusal: Refusal | null = { code: 'noLeader', message: unconfirmed('No node has answered yet.') };
   readonly #session: Session;
@@ -67,10 +61,6 @@ export class ProducerSession {
           this.deniedTopics = deniedTopics;
           this.delayRefusal = null;
           this.#settleQueues(shares !== undefined);
-        },
-        onNoSessions: () => {
-          this.delayRefusal = NOT_UPGRADED;
-          this.#settleQueues(false);
         },
         onRefusal: (refusal) => {
           this.#settleQueues(false);

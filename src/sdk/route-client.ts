@@ -11,6 +11,7 @@ import { type RouteAnswer, routeAnswerSchema } from '../contract/routes.ts';
 import { nameSchema, type Revision } from '../contract/scalars.ts';
 import { splitAddress } from '../core/primitives/address.ts';
 import { assert } from '../core/primitives/assert.ts';
+import { BoundedMap } from '../core/primitives/bounded-map.ts';
 import { DEFAULT_CLUSTER } from '../core/primitives/command-line.ts';
 import { accepted, type Refusal, type Result, refused } from '../core/primitives/refusal.ts';
 import { decodeText, UNDECODED, UNDECODED_BYTES } from '../core/primitives/saved-text.ts';
@@ -66,7 +67,7 @@ function checked(value: string, source: string): Result<string> {
  */
 class RevisionKeeper {
   #newest: Revision | null = null;
-  readonly #left = new Set<string>();
+  readonly #left = new BoundedMap<string, true>(SDK_LIMITS.incarnationsLeft);
 
   /** Returns false if the revision is older than one seen before. Otherwise it becomes the newest. */
   admit(revision: Revision): boolean {
@@ -76,15 +77,10 @@ class RevisionKeeper {
     if ((revision.restoredEpoch ?? 0) < (newest?.restoredEpoch ?? 0)) return false;
     if (newest !== null && newest.incarnation === revision.incarnation && revision.index < newest.index)
       return false;
-    if (newest !== null && newest.incarnation !== revision.incarnation) this.#leave(newest.incarnation);
+    if (newest !== null && newest.incarnation !== revision.incarnation)
+      this.#left.set(newest.incarnation, true);
     this.#newest = revision;
     return true;
-  }
-
-  #leave(incarnation: string): void {
-    this.#left.add(incarnation);
-    const [oldest] = this.#left;
-    if (this.#left.size > SDK_LIMITS.incarnationsLeft && oldest !== undefined) this.#left.delete(oldest);
   }
 }
 
@@ -163,7 +159,7 @@ export class RouteClient {
   readonly #wrongOption: Refusal | null;
   readonly #routeRevisions = new RevisionKeeper();
   readonly #allocationRevisions = new RevisionKeeper();
-  readonly #routes = new Map<string, RouteAnswer>();
+  readonly #routes = new BoundedMap<string, RouteAnswer>(SDK_LIMITS.topicsPerClient);
   readonly #underWay = new Map<string, Promise<Result<RouteAnswer>>>();
   readonly #inTurn = pLimit(SDK_LIMITS.routesFetchedAtOnce);
   readonly #newsUnderWay = new Map<string, Promise<RouteAnswer | null>>();
@@ -202,10 +198,8 @@ export class RouteClient {
   known(topic: string): RouteAnswer | null {
     const route = this.#routes.get(topic);
     if (route === undefined) return null;
-    if (this.#routes.size < SDK_LIMITS.topicsPerClient) return route;
-    // A full map evicts its first entry, so move a route that is in use to the end.
-    this.#routes.delete(topic);
-    this.#routes.set(topic, route);
+    // A full map evicts its oldest entry, so make a route that is in use the newest.
+    if (this.#routes.size === SDK_LIMITS.topicsPerClient) this.#routes.set(topic, route);
     return route;
   }
 
@@ -334,17 +328,15 @@ export class RouteClient {
   /** A known route is dropped only if every node refuses the topic, because a lagging node may not know it yet. */
   #knownDespite(topic: string, { refusal, unanimous }: Refused): Result<RouteAnswer> {
     const known = this.known(topic);
-    if (known !== null && (!unanimous || refusal.code === 'rateLimited')) return accepted(known);
+    const isUnavailable = refusal.code === 'rateLimited' || refusal.code === 'upgradeUnfinished';
+    if (known !== null && (!unanimous || isUnavailable)) return accepted(known);
     this.#routes.delete(topic);
     return { ok: false, refusal };
   }
 
   #remember(topic: string, route: RouteAnswer): void {
     noteStandbyServers(route);
-    this.#routes.delete(topic);
     this.#routes.set(topic, route);
-    const [oldest] = this.#routes.keys();
-    if (this.#routes.size > SDK_LIMITS.topicsPerClient && oldest !== undefined) this.#routes.delete(oldest);
   }
 
   /**

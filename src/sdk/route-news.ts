@@ -2,7 +2,9 @@
  * Lets a producer learn of a new master at once. While a write is overdue or a retry is waiting, the nodes are
  * long-polled for a change of the topic's route. No poll runs while writes succeed.
  */
+
 import type { RouteAnswer } from '../contract/routes.ts';
+import { BoundedMap } from '../core/primitives/bounded-map.ts';
 import { backoffMs, pause, SDK_LIMITS } from './limits.ts';
 import type { RouteClient } from './route-client.ts';
 
@@ -22,8 +24,8 @@ export class RouteWatcher {
   readonly #overdue = new Map<string, number>();
   /** The number of retries in backoff, by topic. */
   readonly #pausing = new Map<string, number>();
-  /** When each topic last had news, the oldest first. */
-  readonly #heardMs = new Map<string, number>();
+  /** When each topic last had news. */
+  readonly #heardMs = new BoundedMap<string, number>(SDK_LIMITS.topicsPerClient);
   readonly #told = new WeakSet<RouteAnswer>();
   readonly #followed = new Set<string>();
 
@@ -69,7 +71,7 @@ export class RouteWatcher {
    */
   async pause(topic: string, durationMs: number): Promise<void> {
     const sinceNewsMs = performance.now() - (this.#heardMs.get(topic) ?? Number.NEGATIVE_INFINITY);
-    const longestMs = Math.max(SDK_LIMITS.backoffFirstMs, sinceNewsMs * PAUSE_AFTER_NEWS_SHARE);
+    const longestMs = Math.max(SDK_LIMITS.attemptPauseMs.first, sinceNewsMs * PAUSE_AFTER_NEWS_SHARE);
     const heard = new AbortController();
     add(this.#pausing, topic, 1);
     void this.#ask(topic).then((route) => {
@@ -90,10 +92,7 @@ export class RouteWatcher {
   #tell(route: RouteAnswer): void {
     if (this.#told.has(route)) return;
     this.#told.add(route);
-    this.#heardMs.delete(route.topic);
     this.#heardMs.set(route.topic, performance.now());
-    const [oldest] = this.#heardMs.keys();
-    if (this.#heardMs.size > SDK_LIMITS.topicsPerClient && oldest !== undefined) this.#heardMs.delete(oldest);
     this.#onNews(route);
   }
 
@@ -110,7 +109,7 @@ export class RouteWatcher {
       const route = await this.#ask(topic);
       if (route !== null) this.#tell(route);
       // A poll that the node held needs no further pause. Polls that fail quickly are repeated with backoff.
-      const wasHeld = performance.now() - askedAtMs > SDK_LIMITS.backoffLongestMs;
+      const wasHeld = performance.now() - askedAtMs > SDK_LIMITS.attemptPauseMs.longest;
       fruitless = route !== null || wasHeld ? 0 : fruitless + 1;
       if (fruitless > 0) await pause(backoffMs(fruitless), this.#closing);
     }

@@ -22,15 +22,14 @@ export const SDK_VERSION = '0.7.0';
 
 /** Counts the sends of a producer, or the handlers of a consumer. */
 export class ClientMeter {
-  readonly #totals = { succeeded: 0, failed: 0, retried: 0, deadLetters: 0 };
-  #slow = 0;
+  readonly #totals = { succeeded: 0, failed: 0, retried: 0, deadLetters: 0, slow: 0 };
   readonly #durationMs = new Array<number>(BUCKETS.durationMs.length + 1).fill(0);
   readonly #sizeBytes = new Array<number>(BUCKETS.sizeBytes.length + 1).fill(0);
 
   /** Counts a send or a handler that has ended, also in both histograms. */
   record(end: 'succeeded' | 'failed', durationMs: number, sizeBytes: number): void {
     this.#totals[end] += 1;
-    if (durationMs > SLOW_MS) this.#slow += 1;
+    if (durationMs > SLOW_MS) this.#totals.slow += 1;
     countIn(this.#durationMs, BUCKETS.durationMs, durationMs);
     countIn(this.#sizeBytes, BUCKETS.sizeBytes, sizeBytes);
   }
@@ -39,10 +38,9 @@ export class ClientMeter {
     this.#totals[total] += 1;
   }
 
-  read(withSlow = false): Measures {
+  read(): Measures {
     return {
       ...this.#totals,
-      ...(withSlow ? { slow: this.#slow } : {}),
       durationMs: [...this.#durationMs],
       sizeBytes: [...this.#sizeBytes],
     };
@@ -59,7 +57,7 @@ function countIn(counts: number[], bounds: readonly number[], value: number): vo
 export type SessionSettings = Pick<SessionReport, 'application' | 'idc'> & {
   /** Returns the client's current state. Called for each report. */
   readonly describe: () => Pick<SessionReport, 'topics' | 'consumer' | 'gateway' | 'refusedLogin'>;
-  /** Returns what is wrong at the client. Called for each report to nodes that accept it. */
+  /** Returns what is wrong at the client. Called for each report. */
   readonly diagnose?: () => Pick<SessionReport, 'failingSends' | 'lacksPackages'>;
   /** Called for every answer, even an unchanged one. */
   readonly onAssignment: (assignment: SessionAssignment) => void;
@@ -67,8 +65,6 @@ export type SessionSettings = Pick<SessionReport, 'application' | 'idc'> & {
   readonly onRefusal: (refusal: Refusal) => void;
   /** Called once when a problem in the assignment, or `clockSkew`, first appears. */
   readonly onProblem: (problem: Refusal) => void;
-  /** Called while the pollux nodes are too old for sessions: every `noSessionsAgainMs`, until they are upgraded. */
-  readonly onNoSessions: () => void;
 };
 
 type SessionPorts = { readonly time: TimePort; readonly tier: Pick<TierPort, 'report' | 'sessionId'> };
@@ -79,12 +75,10 @@ export class Session {
   readonly pacers = new Pacers(() => this.reportNow());
   readonly #settings: SessionSettings;
   readonly #ports: SessionPorts;
-  #state: 'new' | 'reporting' | 'withoutSessions' | 'left' = 'new';
+  #state: 'new' | 'reporting' | 'left' = 'new';
   #sequence = 0;
   #seenAssignmentId: string | null = null;
   #failures = 0;
-  #wantsSlow = false;
-  #wantsDiagnosis = false;
   /** Whether the client has a change that pollux has not received yet. */
   #hasNews = true;
   /** Ends the report or the pause that is under way. */
@@ -140,7 +134,7 @@ export class Session {
 
   #nextReport(holdMs: number): SessionReport {
     const { application, idc, describe, diagnose } = this.#settings;
-    const rates = this.#wantsSlow ? this.pacers.uses(this.#ports.time.now().monotonicMs) : undefined;
+    const rates = this.pacers.uses(this.#ports.time.now().monotonicMs);
     this.#sequence += 1;
     return {
       session: this.id,
@@ -149,11 +143,11 @@ export class Session {
       version: SDK_VERSION,
       idc,
       ...describe(),
-      ...(this.#wantsDiagnosis && diagnose?.()),
-      measures: this.meter.read(this.#wantsSlow),
-      ...(rates && { rates }),
+      ...diagnose?.(),
+      measures: this.meter.read(),
+      rates,
       ordersSeen: this.#seenAssignmentId,
-      holdMs: rates?.some(({ isHeldBack }) => isHeldBack)
+      holdMs: rates.some(({ isHeldBack }) => isHeldBack)
         ? Math.min(holdMs, REPORT_LIMITS.heldBackHoldMs)
         : holdMs,
       isLeaving: this.#state === 'left',
@@ -182,11 +176,8 @@ export class Session {
     const now = this.#ports.time.now();
     // A busy node may answer at once although nothing has changed.
     const isEarly = wasHeld && assignment.orders === this.#seenAssignmentId;
-    this.#state = 'reporting';
     this.#failures = 0;
     this.#seenAssignmentId = assignment.orders;
-    this.#wantsSlow = assignment.wantsSlow ?? false;
-    this.#wantsDiagnosis = assignment.wantsDiagnosis ?? false;
     this.#reportAfter(isEarly ? Math.max(0, sent.monotonicMs + SDK_LIMITS.reportGapMs - now.monotonicMs) : 0);
     this.#isIdle = isEarly;
     if (assignment.shares !== undefined) this.pacers.apply(assignment.shares, now.monotonicMs);
@@ -204,22 +195,21 @@ export class Session {
 
   #refused(refusal: Refusal): void {
     this.#hasNews = true;
-    // The tier may have been restored under an older release, which refuses the newer fields.
-    this.#wantsSlow = false;
-    if (refusal.code === 'invalidRequest') this.#wantsDiagnosis = false;
     this.pacers.withoutTier(this.#ports.time.now().monotonicMs);
-    if (refusal.code === 'upgradeUnfinished' || refusal.code === 'unknownPath') {
-      this.#state = 'withoutSessions';
-      this.#reportAfter(SDK_LIMITS.noSessionsAgainMs);
-      this.#settings.onNoSessions();
-      return;
-    }
     this.#failures += 1;
     this.#reportAfter(
       pauseMs(SDK_LIMITS.reportPauseMs, this.#failures) * (1 - this.#ports.time.random() / 4),
     );
-    this.#settings.onRefusal(refusal);
+    this.#settings.onRefusal(withUpgradeStep(refusal));
   }
+}
+
+/** Adds the next step to the refusal of a node that does not know sessions, or a field of the report. */
+function withUpgradeStep(refusal: Refusal): Refusal {
+  if (refusal.code !== 'unknownPath' && refusal.expected !== 'no field of that name') return refusal;
+  const step =
+    'This SDK needs nodes of pollux 0.6.0 or newer. Upgrade the nodes, then run `pollux tier upgrade finish`.';
+  return { ...refusal, message: `${refusal.message} ${step}` };
 }
 
 /**

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { GATEWAY_LIMITS } from '../../src/gateway/limits.ts';
 import { FORWARD_PATH } from '../../src/gateway/operations.ts';
 import { GROUP, RETRY, STREAM } from '../sdk/consuming/member-stage.ts';
-import { json, startFakeNode } from '../sdk/fake-node.ts';
+import { json, refusal, startFakeNode } from '../sdk/fake-node.ts';
 import { eventually } from '../support/eventually.ts';
 import { type HttpAnswer, post, retriesAt } from '../support/gateway.ts';
 import { OTHER, SHOP, startGatewayStage, VIEWER } from './stage.ts';
@@ -194,6 +194,21 @@ test('a gateway that stops refuses new work, and still takes the receipts of wha
   assert.equal(await gateway.acknowledge(held), 200);
   await stopped;
   assert.equal(await redis.pending(), 0);
+});
+
+test('a caller is told to retry while the tier waits for its upgrade', async (t) => {
+  const { redis, node, open, announced } = await startGatewayStage(t);
+  const holder = await open();
+  await redis.write('held');
+  const message = await holder.next();
+  await announced();
+  const other = await open();
+  const token = { name: 'shop', by: 'shop', role: 'client', scope: ['default/shop'], expiresWallMs: null };
+  node.answerWith(({ url }) =>
+    url.pathname === '/v1/caller' ? json({ token, readsNeedToken: true }) : refusal('upgradeUnfinished', 409),
+  );
+  assert.equal(await other.acknowledge(message), 503);
+  assert.equal(await holder.acknowledge(message), 200);
 });
 
 test('a refusal with a code of a later release is passed on with the status 502', async (t) => {

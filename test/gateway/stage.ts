@@ -58,7 +58,7 @@ async function startNode(master: string) {
     const owner = [...members.values()].find(({ isLeaving }) => !isLeaving);
     const queues = owner?.session === report.session ? [QUEUE] : [];
     const consumer = { queues, isPaused: false, retry: RETRY, maxInFlight: null };
-    return json(producerOrders({ orders: String(queues.length), consumer, takesGateway: true }));
+    return json(producerOrders({ orders: String(queues.length), consumer }));
   });
   return { node, roles, gateways };
 }

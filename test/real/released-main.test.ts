@@ -18,7 +18,7 @@ import {
 import { type Restored, restoreInto } from '../released/backup.ts';
 import { checkConfiguration, metricTypes, unpackDirectory } from '../released/build.ts';
 import { differences } from '../released/compare.ts';
-import { expectedAnswers } from '../released/corrections.ts';
+import { expectedAnswers, WITHDRAWN } from '../released/corrections.ts';
 import { killRunningNodes, type OneNode, startOneNode } from '../released/one-node.ts';
 import { FIRST_RELEASE, fixturePath, LAST_RELEASE, RELEASES, readFixture } from '../released/releases.ts';
 import { openApiBreaks } from '../released/schema-changes.ts';
@@ -100,7 +100,7 @@ async function assertInterfacesOf(release: string, node: OneNode): Promise<void>
   const document = (await node.call('GET', '/openapi.json')).body;
   const metrics = metricTypes(String((await node.call('GET', '/metrics')).body));
   const former = readFixture<Parameters<typeof refusalsOf>[0]>(release, 'openapi.json');
-  assert.deepEqual(openApiBreaks({ old: former, now: document }), []);
+  assert.deepEqual(openApiBreaks({ old: former, now: document }), WITHDRAWN.openApi);
   const refusals = refusalsOf(former);
   assert.ok(Object.keys(refusals).length > 20);
   assert.deepEqual(differences(refusals, refusalsOf(document as typeof former), 'status of a refusal'), []);

@@ -20,3 +20,9 @@ export function expectedAnswers(release: string): Answers {
     idc.masters += UNCOUNTED_MASTERS[release]?.[idc.name] ?? 0;
   return answers;
 }
+
+/** The parts of the last release's interfaces that are gone. They served only older programs, and its manual shows none. */
+export const WITHDRAWN = {
+  openApi: ['POST /v1/sessions body.gaps: is gone', 'POST /v1/sessions answer.wantsGaps: is gone'],
+  exports: ['. ConsumerInit .members', '. ConsumerOptions .members'],
+};

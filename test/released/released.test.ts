@@ -19,6 +19,7 @@ import { buildDeclarations } from '../support/declarations.ts';
 import { repositoryRoot } from '../support/repository.ts';
 import { type Asked, askedBy } from './command-lines.ts';
 import { differences, isFields } from './compare.ts';
+import { WITHDRAWN } from './corrections.ts';
 import { exportLines, type PackageExports, packageExports } from './package-exports.ts';
 import { type LogLine, markOf } from './released-log.ts';
 import { FIRST_RELEASE, fixturePath, LAST_RELEASE, RELEASES, readFixture } from './releases.ts';
@@ -137,7 +138,7 @@ describe(`the interfaces of ${LAST_RELEASE.version}`, () => {
     const now = new Set(exportLines(await packageExports(repositoryRoot)));
     assert.deepEqual(
       released.filter((line) => !now.has(line)),
-      [],
+      WITHDRAWN.exports,
     );
   });
 });

@@ -1,4 +1,4 @@
-/** The public consumer on real servers, against a tier without sessions. */
+/** The public consumer on real servers, against a fake node. */
 
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, test } from 'node:test';
@@ -10,7 +10,7 @@ import { encodeMessage } from '../../src/sdk/stream-message.ts';
 import { eventually } from '../support/eventually.ts';
 import { type RedisServer, startRedis } from '../support/redis-server.ts';
 import {
-  allocationTo,
+  consumerOrders,
   type FakeNode,
   json,
   refusal,
@@ -33,14 +33,11 @@ const keep = <Thing>(thing: Thing, stop: (thing: Thing) => Promise<void>): Thing
 const redis = async (config: readonly string[] = []): Promise<RedisServer> =>
   keep(await startRedis({ config: ['user w-1 on nopass ~* +@all', ...config] }), (server) => server.stop());
 
-/** Route and allocation of one group with two queues, both for member `m1` unless said. */
+/** Route and assignment of one group with two queues, both for member `m1` unless said. */
 function serve(index: number, address: string | null, epoch = 1, member = 'm1', order = false): void {
   const group = routeGroup('a', address, { epoch });
-  node.answerWith(({ url }) =>
-    url.pathname.startsWith('/v1/allocation')
-      ? json(allocationTo(member, index, [group]))
-      : json(routeAnswer(index, [group], { order })),
-  );
+  node.answerWith(() => json(routeAnswer(index, [group], { order })));
+  node.ordersWith(({ consumer }) => json(consumerOrders(consumer?.member === member ? [group] : [])));
 }
 
 beforeEach(async () => {
@@ -257,7 +254,6 @@ test('a failing handler leaves the message pending, and it comes again', async (
   await write(master, 0, 'a');
   let failures = 0;
   const { consumer, bodies, events, until } = consume({
-    claimIdleMs: 50,
     handler: () => {
       failures += 1;
       if (failures === 1) throw new Error('not now');
@@ -347,6 +343,24 @@ test('queues that are allocated to another member are not read any more', async 
   );
 });
 
+for (const [code, status, reason] of [
+  ['upgradeUnfinished', 409, /^upgradeUnfinished\.$/],
+  ['unknownPath', 404, /needs nodes of pollux 0\.6\.0 or newer.*pollux tier upgrade finish/],
+] as const) {
+  test(`a consumer that is refused with ${code} says why, and reads only once it has a session`, async () => {
+    await write(master, 0, 'a');
+    node.ordersWith(() => refusal(code, status));
+    const { bodies, events, until } = consume();
+    const details = () => events.flatMap((event) => (event.type === 'nodesRefused' ? event.detail : []));
+    await until(() => details().length >= 5);
+    assert.match(details()[0] ?? '', reason);
+    assert.deepEqual(bodies, []);
+    assert.deepEqual([...new Set(node.requests.map(({ url }) => url.pathname))], ['/v1/routes/orders']);
+    serve(1, master.address);
+    await until(() => bodies.length === 1);
+  });
+}
+
 const basics = () => ({
   nodes: [node.url],
   idc: 'idc-a',
@@ -358,8 +372,6 @@ const basics = () => ({
 test('a wrong option is refused by its name, and is printed for those who ignore the answer', (t) => {
   const printed = t.mock.method(console, 'error', () => undefined);
   const mistakes = [
-    { members: [{ member: 'm2', idc: 'idc-a' }] },
-    { members: ['m1'] },
     { topic: undefined },
     { topic: ['orders'] },
     { topic: 'orders', topics: ['refunds'] },
@@ -422,7 +434,6 @@ test('a loop gets typed values, and keeps the message that it failed or threw on
   const options = {
     ...basics(),
     schema: z.object({ cents: z.number() }),
-    claimIdleMs: 500,
     onEvent: () => undefined,
   };
   const done: [cents: number, isRetry: boolean][] = [];

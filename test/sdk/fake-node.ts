@@ -4,7 +4,11 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { AllocationAnswer } from '../../src/contract/allocation.ts';
 import type { RouteAnswer, RouteGroup } from '../../src/contract/routes.ts';
-import type { SessionAssignment, SessionReport } from '../../src/core/streams/session-messages.ts';
+import {
+  DEFAULT_RETRY_POLICY,
+  type SessionAssignment,
+  type SessionReport,
+} from '../../src/core/streams/session-messages.ts';
 
 export type FakeAnswer =
   | { readonly kind: 'json'; readonly status: number; readonly value: unknown }
@@ -24,7 +28,7 @@ export type FakeNode = {
     answer: (request: { readonly method: string; readonly url: URL; readonly body: string }) => FakeAnswer,
   ): void;
   readonly reports: SessionReport[];
-  /** Until this is called, the node is one of a release without sessions. */
+  /** Until this is called, the node has no leader to which it could pass a report. */
   ordersWith(answer: (report: SessionReport) => FakeAnswer): void;
   stop(): Promise<void>;
 };
@@ -39,7 +43,7 @@ export async function startFakeNode(
   let current: Parameters<FakeNode['answerWith']>[0] = answer;
   const requests: FakeNode['requests'] = [];
   const reports: SessionReport[] = [];
-  let orders: Parameters<FakeNode['ordersWith']>[0] = () => refusal('unknownPath');
+  let orders: Parameters<FakeNode['ordersWith']>[0] = () => refusal('noLeader', 503);
   const answerTo = (request: FakeNode['requests'][number]): FakeAnswer => {
     if (request.url.pathname !== '/v1/sessions') {
       requests.push(request);
@@ -153,6 +157,17 @@ export function allocationTo(member: string, index: number, groups: readonly Rou
     assignments: [{ member, idc: 'idc-a', queues }],
     unowned: [],
   };
+}
+
+/** The answer to a consumer's report that gives it all queues of `groups`. */
+export function consumerOrders(groups: readonly RouteGroup[]): SessionAssignment {
+  const queues = groups.map(({ group, readQueues }) => ({
+    topic: 'orders',
+    group,
+    queues: Array.from({ length: readQueues }, (_, queue) => queue),
+  }));
+  const consumer = { queues, isPaused: false, retry: DEFAULT_RETRY_POLICY, maxInFlight: null };
+  return producerOrders({ orders: String(queues.length), consumer });
 }
 
 export const producerOrders = (changes: Partial<SessionAssignment> = {}): SessionAssignment => ({

@@ -5,7 +5,7 @@ import { mayHaveTakenEffect } from '../../src/core/primitives/refusal.ts';
 import { AdminClient } from '../../src/sdk/admin-client.ts';
 import { Consumer, Producer, RouteClient, type SdkEvent } from '../../src/sdk/index.ts';
 import { eventually } from '../support/eventually.ts';
-import { allocationTo, type FakeAnswer, json, refusal, routeAnswer, startFakeNode } from './fake-node.ts';
+import { consumerOrders, type FakeAnswer, json, refusal, routeAnswer, startFakeNode } from './fake-node.ts';
 
 const TIMEOUT_MS = 30_000;
 
@@ -19,9 +19,7 @@ const ON_UNKNOWN_BROKER = {
 
 async function nodesAnswering(t: TestContext, answer: FakeAnswer): Promise<string[]> {
   const node = await startFakeNode(() => answer);
-  node.answerWith(({ url }) =>
-    url.pathname.startsWith('/v1/allocation') ? json(allocationTo('m1', 1, [])) : answer,
-  );
+  node.ordersWith(() => json(consumerOrders([])));
   t.after(() => node.stop());
   return [node.url];
 }

@@ -7,7 +7,7 @@ import { json, producerOrders, refusal, startFakeNode } from './fake-node.ts';
 
 test('a producer that has never had a route reports its failing sends, also those that it refuses itself', async (t) => {
   const node = await startFakeNode(() => refusal('unknownTopic'));
-  node.ordersWith(() => json(producerOrders({ wantsDiagnosis: true })));
+  node.ordersWith(() => json(producerOrders()));
   const schemas = { orders: z.number().positive() };
   const producer = new Producer({ nodes: [node.url], idc: 'idc-a', schemas, onEvent: () => undefined });
   t.after(async () => {

@@ -373,8 +373,10 @@ test('moves are bounded and in order, and a queue that refuses loses nothing', a
 
 test('a delayed message needs its replicas, and a tier that delivers it', async () => {
   const delayed = { body: 'x', delayMs: 1 };
-  node.ordersWith(() => refusal('upgradeUnfinished', 409));
-  assert.equal(distinct(await producer().sendBatch('orders', [{ body: 'x' }, delayed])), 'upgradeUnfinished');
+  node.ordersWith(() => refusal('unknownPath'));
+  const outcomes = await producer().sendBatch('orders', [{ body: 'x' }, delayed]);
+  assert.equal(distinct(outcomes), 'unknownPath');
+  assert.match(JSON.stringify(outcomes), /Upgrade the nodes/);
   assert.equal(await client.dbsize(), 0);
   node.ordersWith(() => ({ kind: 'silence' }));
   assert.equal(await sent(producer()), 'acknowledged', 'other messages need no session');

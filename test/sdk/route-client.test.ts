@@ -188,6 +188,14 @@ describe('route client', () => {
     assert.equal(asking.known('orders'), null);
   });
 
+  test('a known route outlasts a tier that serves nothing until it is upgraded', async () => {
+    const only = await node(route(5));
+    const asking = client([only]);
+    await indexOf(asking);
+    only.answerWith(() => refusal('upgradeUnfinished', 409));
+    assert.deepEqual([await indexOf(asking), await indexOf(client([only]))], [5, 'upgradeUnfinished']);
+  });
+
   test('a refusal keeps its field and what was expected', async () => {
     const error = { code: 'unknownSite', message: 'No.', field: 'idc', expected: 'idc-a | idc-b' };
     const result = await client([await node(json({ error }, 404))]).refresh('orders');

@@ -36,9 +36,8 @@ function startSession() {
       describe: () => ({ topics: [], consumer: null }),
       diagnose: () => ({ lacksPackages: ['kafka'] }),
       onAssignment: () => undefined,
-      onRefusal: ({ code }) => heard.push(code),
+      onRefusal: ({ message }) => heard.push(message),
       onProblem: ({ message }) => heard.push(message),
-      onNoSessions: () => heard.push('no sessions'),
     },
     {
       time,
@@ -97,16 +96,13 @@ test('pauses grow while reports fail, and a tier that holds nothing is not flood
   );
 });
 
-test('a tier without sessions is asked again, and gets no last report', async () => {
-  const { session, asked, heard, answer } = startSession();
-  await answer(refused('unknownPath', ''));
-  await answer(refused('upgradeUnfinished', ''));
-  await session.leave();
-  assert.deepEqual(heard, ['no sessions', 'no sessions']);
-  assert.deepEqual(
-    asked.map(({ atMs }) => atMs),
-    [0, 2_000, 4_000],
-  );
+test('the refusal of a node that does not know a field of the report names the upgrade step', async () => {
+  const { heard, answer } = startSession();
+  const unknown = { field: 'lacksPackages', expected: 'no field of that name' };
+  await answer(refused('invalidRequest', 'Unknown field.', unknown));
+  await answer(refused('invalidRequest', 'Wrong IDC.', { field: 'idc', expected: 'a name' }));
+  assert.match(heard[0] ?? '', /^Unknown field\. .*0\.6\.0 or newer.*`pollux tier upgrade finish`/);
+  assert.equal(heard[1], 'Wrong IDC.');
 });
 
 test('leaving does not wait for a silent tier, and nothing follows it', async () => {
@@ -141,14 +137,12 @@ test('a bucket includes its bound, and the last one has none', () => {
   assert.equal(meter.read().durationMs[0], 3);
 });
 
-test('only nodes that ask for it get the diagnosis, which older ones would refuse', async () => {
-  const { asked, answer, order } = startSession();
-  await order();
-  await order({ wantsDiagnosis: true });
+test('every report is complete, also the first one and one after a refusal', async () => {
+  const { asked, answer } = startSession();
   await answer(refused('noLeader', ''));
-  await answer(refused('invalidRequest', ''));
+  const complete = [['kafka'], [], 0];
   assert.deepEqual(
-    asked.map((report) => 'lacksPackages' in report),
-    [false, false, true, true, false],
+    asked.map(({ lacksPackages, rates, measures }) => [lacksPackages, rates, measures.slow]),
+    [complete, complete],
   );
 });

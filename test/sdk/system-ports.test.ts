@@ -15,6 +15,7 @@ import {
   type FakeNode,
   json,
   producerOrders,
+  refusal,
   routeAnswer,
   routeGroup,
   startFakeNode,
@@ -27,10 +28,11 @@ async function nodeFor(t: TestContext, answer: FakeAnswer): Promise<FakeNode> {
   return node;
 }
 
-test('a report that is overdue at silent nodes goes on to the next, which is asked first from then on', async (t) => {
+test('a report goes on from silent nodes and from one that is not upgraded to the next, which is asked first from then on', async (t) => {
   const silent = await nodeFor(t, { kind: 'silence' });
   const good = await nodeFor(t, json(producerOrders()));
-  const nodes = [silent.url, `${silent.url}/`, good.url];
+  const behind = await nodeFor(t, refusal('upgradeUnfinished', 409));
+  const nodes = [silent.url, `${silent.url}/`, behind.url, good.url];
   const tier = systemTier({ nodes }, new RouteClient({ nodes }));
   const client = { session: 's', application: 'shop', version: '1', idc: null, topics: [], consumer: null };
   const report = {

@@ -14,7 +14,7 @@ import type { Sender } from './sender.ts';
 
 const { requestBytes, sendTimeoutMs, retryPauseMs, unconfirmedRequests } = ARCHIVE_LIMITS.replay;
 
-/** The refusals that a failover, or a busy node, causes for a while. */
+/** The refusals that a failover, an upgrade or a busy node causes for a while. */
 const PASSING = new Set([
   'noLeader',
   'notActive',
@@ -23,6 +23,7 @@ const PASSING = new Set([
   'overloaded',
   'rateLimited',
   'timedOut',
+  'upgradeUnfinished',
 ]);
 
 const mayPass = (failure: AdminFailure): boolean =>

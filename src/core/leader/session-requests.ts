@@ -127,7 +127,6 @@ export const SESSION_REQUEST_SCHEMAS = [
   z.object({ type: z.literal('clientSession'), cluster: clusterNameSchema, report: reportSchema }),
   allocationPollSchema,
   rateRequestSchema,
-  /** From `TOPICS_LEVEL` on. */
   z.object({ type: z.literal('javaCallers'), of: z.enum(['brokers', 'clients']) }),
   z.object({
     type: z.literal('clientList'),

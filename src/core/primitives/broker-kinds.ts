@@ -130,7 +130,6 @@ export const KINDS = {
       reposition: 'The group must have no members.',
       settleDeadLetters: NEEDS_SDK_MEMBER,
       resend: NEEDS_SDK_MEMBER,
-      search: 'The topic has to be named.',
       stopWrites:
         'The brokers refuse producers at once: by an ACL where the cluster allows one, and otherwise by a size limit.',
       stopOverLimit:

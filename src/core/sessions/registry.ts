@@ -22,7 +22,6 @@ import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import { pushTo } from '../routing/allocate.ts';
 import type { Command } from '../state/command.ts';
 import { findGroup, findTopic } from '../state/queries.ts';
-import { CONSUMERS_LEVEL, GOVERNANCE_LEVEL, TOPICS_LEVEL } from '../state/state-parts.ts';
 import {
   type FailingSends,
   queueCount,
@@ -64,9 +63,6 @@ export type FailingProducer = FailingSends & {
   readonly report: SessionReport;
 };
 
-/** From this feature level on, clients report their failing sends and the packages that they lack. */
-const DIAGNOSIS_LEVEL = 10;
-
 const OUTCOMES = ['succeeded', 'failed', 'retried', 'deadLetters'] as const;
 const noOutcomes = () => ({ succeeded: 0, failed: 0, retried: 0, deadLetters: 0 });
 
@@ -80,7 +76,10 @@ const rosterKey = (cluster: string, consumerGroup: string): string => `${cluster
 const sessionKey = (cluster: string, consumerGroup: string, session: string): string =>
   `${rosterKey(cluster, consumerGroup)}/${session}`;
 
-/** SDKs before 0.2.0 ignore shares, and never report rates. Any SDK's first report lacks them too. */
+/**
+ * An SDK of 0.6.0 leaves its rates out of its first report, and out of the report after a refusal. In the second case
+ * it may have shares that the leader does not know, so it keeps them until it has reported them.
+ */
 const takesShares = ({ rates, ordersSeen }: SessionReport): boolean =>
   rates !== undefined || ordersSeen === null;
 
@@ -103,10 +102,7 @@ export class SessionRegistry {
   readonly #polled = new WeakMap<PolledList, Polled>();
   #news: TopicNews;
   #hasStateChanged = false;
-  /**
-   * Until when a new leader collects reports before its first rebalance. Null until this node leads, at a feature level
-   * with sessions.
-   */
+  /** Until when a new leader collects reports before its first rebalance. Null until this node leads. */
   #collectsUntilMs: number | null = null;
   #sweptMs = Number.NEGATIVE_INFINITY;
   #listensSinceMs = Number.NEGATIVE_INFINITY;
@@ -157,7 +153,6 @@ export class SessionRegistry {
 
   tick(now: Instant): void {
     const nowMs = now.monotonicMs;
-    if (this.#context.state().featureLevel < CONSUMERS_LEVEL) return;
     if (nowMs - this.#sweptMs >= SESSION_LIMITS.sweepMs) this.#sweep(nowMs);
     if (this.#context.leads(now) && !this.#isCollecting(nowMs)) this.#rebalanceSome(nowMs);
     let looks = 0;
@@ -256,8 +251,7 @@ export class SessionRegistry {
       this.#send(requester, known, this.#assignmentOf(known, now));
       return;
     }
-    // The write gaps of older SDKs are ignored, so they do not count against the byte limit.
-    const taken = this.#take(known, cluster, { ...report, gaps: undefined }, now.monotonicMs);
+    const taken = this.#take(known, cluster, report, now.monotonicMs);
     if (!taken.ok) {
       this.#reply(requester, taken);
       return;
@@ -557,18 +551,15 @@ export class SessionRegistry {
       routesIndex,
       problems: all.slice(0, SESSION_LIMITS.problemsPerSession),
     };
-    const isUpgraded = this.#context.state().featureLevel >= GOVERNANCE_LEVEL;
     const shares = takesShares(report) ? this.#rates.of(key) : [];
     const orders = fingerprint(JSON.stringify(shares.length === 0 ? content : [content, shares]));
-    const wanted = isUpgraded && { wantsSlow: true, ...(takesShares(report) && { shares }) };
-    const takesGateway = place !== null && this.#context.state().featureLevel >= TOPICS_LEVEL;
-    const wantsDiagnosis = this.#context.state().featureLevel >= DIAGNOSIS_LEVEL;
     return accepted({
       orders,
       ...content,
-      ...wanted,
-      ...(takesGateway && { takesGateway }),
-      ...(wantsDiagnosis && { wantsDiagnosis }),
+      ...(takesShares(report) && { shares }),
+      wantsSlow: true,
+      takesGateway: true,
+      wantsDiagnosis: true,
       wallMs,
     });
   }

@@ -190,7 +190,7 @@ end
 return answers`;
 
 /**
- * Takes over what consumers of earlier releases left pending, and deletes their names. ARGV: the member, the idle
+ * Takes over what consumers without a claim left pending, and deletes their names. ARGV: the member, the idle
  * time, a count, and the idle time under the member's own name. Answers how many entries were adopted and trimmed, and
  * how many such consumers still have some.
  */

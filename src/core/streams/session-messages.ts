@@ -25,19 +25,10 @@ export type Measures = {
   readonly failed: number;
   readonly retried: number;
   readonly deadLetters: number;
-  /** Those that took longer than `SLOW_MS`. Sent only after an answer with `wantsSlow`: older nodes refuse the field. */
+  /** Those that took longer than `SLOW_MS`. An SDK of 0.6.0 sends it only after an answer with `wantsSlow`. */
   readonly slow?: number | undefined;
   readonly durationMs: readonly number[];
   readonly sizeBytes: readonly number[];
-};
-
-/** The times in which a producer had messages waiting for one broker group, and no acknowledgement from it. */
-type GroupGaps = {
-  readonly group: string;
-  /** The longest recent gaps. Successive reports repeat them. */
-  readonly ended: readonly { readonly durationMs: number; readonly endedMsAgo: number }[];
-  /** The duration of the current gap. Null while no message waits. */
-  readonly openMs: number | null;
 };
 
 /** How a client uses its share of a rate limit. `name` is a producer's topic, or a consumer's group. */
@@ -97,15 +88,13 @@ export type SessionReport = {
   /** The part of the report that only consumers send. Null for a producer. */
   readonly consumer: ConsumerReport | null;
   readonly measures: Measures;
-  /** Sent only after an answer with `takesGateway`, because nodes of earlier releases refuse the field. */
+  /** Only for the consumer of a gateway. A gateway of 0.6.0 sends it only after an answer with `takesGateway`. */
   readonly gateway?: GatewayAddress | undefined;
   /** The gateway at this address cannot log in at this broker group or external cluster, which holds the first of `topics`. */
   readonly refusedLogin?: { readonly gateway: string; readonly group: string } | undefined;
-  /** Accepted and ignored. An SDK up to 0.3.0 sends its write gaps after an answer with `wantsGaps`. */
-  readonly gaps?: readonly GroupGaps[] | undefined;
-  /** One entry for each share that the client has. Like `slow`, it is sent only after an answer with `wantsSlow`. */
+  /** One entry for each share that the client has. An SDK of 0.6.0 sends it only after an answer with `wantsSlow`. */
   readonly rates?: readonly RateUse[] | undefined;
-  /** This and the next field are sent only after an answer with `wantsDiagnosis`. */
+  /** An SDK of 0.6.0 sends this and the next field only after an answer with `wantsDiagnosis`. */
   readonly failingSends?: readonly FailingSends[] | undefined;
   /** The kinds of broker whose optional package the client cannot load. */
   readonly lacksPackages?: readonly string[] | undefined;
@@ -162,14 +151,11 @@ export type SessionAssignment = {
   readonly problems: readonly Refusal[];
   /** The topics of the report for which the client has no grant. */
   readonly deniedTopics?: readonly string[] | undefined;
-  /** Only leaders up to 0.3.0 set it, during a drill. Later ones measure with their own probe writes. */
-  readonly wantsGaps?: boolean | undefined;
   /** All shares of rate limits that apply to the client. Without this field, its shares stay as they are. */
   readonly shares?: readonly RateShare[] | undefined;
-  /** Every node accepts the count of slow sends or handlers, and `rates`. */
+  /** A leader sets these three to true, because an SDK of 0.6.0 sends some fields of its report only then. */
   readonly wantsSlow?: boolean | undefined;
   readonly takesGateway?: boolean | undefined;
-  /** Every node accepts `failingSends` and `lacksPackages`. */
   readonly wantsDiagnosis?: boolean | undefined;
   /** The answering node's wall clock, by which a client checks its own clock. */
   readonly wallMs: number;
@@ -193,9 +179,6 @@ export const REPORT_LIMITS = {
   certificateCharacters: 16_384,
   failingTopics: 64,
   lackingPackages: 16,
-  gapGroups: 128,
-  gapsPerGroup: 8,
-  gapMs: 86_400_000,
 } as const;
 
 export type Queue = { readonly topic: string; readonly group: string; readonly queue: number };

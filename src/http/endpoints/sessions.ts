@@ -9,7 +9,6 @@ import { accepted, type Result, refused } from '../../core/primitives/refusal.ts
 import { SESSION_LIMITS } from '../../core/sessions/limits.ts';
 import { planStreams } from '../../core/sessions/plan.ts';
 import { assignmentWithoutLeader } from '../../core/sessions/roster.ts';
-import { CONSUMERS_LEVEL } from '../../core/state/state-parts.ts';
 import type { SessionAssignment, SessionReport } from '../../core/streams/session-messages.ts';
 import { inSlices } from '../../platform/turns.ts';
 import { withinGrants } from '../applications/session-grants.ts';
@@ -29,7 +28,6 @@ import { idcOfClient } from '../routes.ts';
  */
 export const rebalancesWithoutLeader = ({ nodeApi }: Pick<HttpListenerPorts, 'nodeApi'>): boolean =>
   !nodeApi.isCurrent() &&
-  nodeApi.state().featureLevel >= CONSUMERS_LEVEL &&
   (nodeApi.status().leaderHeardMsAgo ?? process.uptime() * 1_000) >= SESSION_LIMITS.leaderlessMs;
 
 async function assignmentFor(

@@ -7,13 +7,12 @@
 import type { RouteAnswer, RouteGroup } from '../../contract/routes.ts';
 import { pauseMs } from '../../core/primitives/instant.ts';
 import { allowsReads } from '../../core/primitives/permissions.ts';
-import type { Refusal, Result } from '../../core/primitives/refusal.ts';
+import type { Refusal } from '../../core/primitives/refusal.ts';
 import {
   ALLOCATION_RULE,
   type ConsumerAssignment,
   type ConsumerReport,
   DEFAULT_RETRY_POLICY,
-  type Queue,
   queuesIn,
   type SessionAssignment,
   setsOf,
@@ -45,8 +44,6 @@ type MemberPorts = {
   readonly openSource?: OpenSource;
   /** The kinds of external cluster that `openSource` cannot open, because their package is missing. */
   readonly lacksPackages?: readonly string[];
-  /** Fetches this member's queues of a topic. Used only if the pollux nodes are too old to support sessions. */
-  readonly allocate?: (topic: string) => Promise<Result<readonly Queue[]>>;
 };
 
 const isNewer = (one: RouteAnswer, other: RouteAnswer): boolean =>
@@ -75,8 +72,6 @@ export class GroupMember {
   #toldQueues: string | null = null;
   #routesIndex: number | null = null;
   #deniedTopics: readonly string[] = [];
-  #hasSessions = true;
-  #takesGateway = false;
   #isStarted = false;
   #isAdjustmentPlanned = false;
   #closing: Promise<void> | null = null;
@@ -99,16 +94,12 @@ export class GroupMember {
         describe: () => ({
           topics: settings.topics,
           consumer: this.#report(),
-          ...(this.#takesGateway && settings.demand && { gateway: settings.demand.address() }),
+          ...(settings.demand && { gateway: settings.demand.address() }),
         }),
         diagnose: () => ({ lacksPackages: ports.lacksPackages }),
         onAssignment: (assignment) => this.#onAssignment(assignment),
         onRefusal: (refusal) => this.#onRefusal(refusal),
         onProblem: tell,
-        onNoSessions: () => {
-          if (this.#hasSessions) this.#refreshRoutes();
-          this.#hasSessions = false;
-        },
       },
       ports,
     );
@@ -179,11 +170,9 @@ export class GroupMember {
     };
   }
 
-  #onAssignment({ consumer, routesIndex, deniedTopics = [], takesGateway = false }: SessionAssignment): void {
-    this.#takesGateway = takesGateway;
+  #onAssignment({ consumer, routesIndex, deniedTopics = [] }: SessionAssignment): void {
     if (deniedTopics.join() !== this.#deniedTopics.join()) this.#planAdjustment();
     this.#deniedTopics = deniedTopics;
-    this.#hasSessions = true;
     if (this.#routesIndex !== routesIndex) this.#refreshRoutes();
     this.#routesIndex = routesIndex;
     if (consumer !== null) this.#applyAssignment(consumer);
@@ -194,8 +183,6 @@ export class GroupMember {
    * any other refusal, the last assignment stays in force.
    */
   #onRefusal({ code, message }: Refusal): void {
-    // The tier may have been restored under an older release.
-    if (code === 'invalidRequest') this.#takesGateway = false;
     if (this.#closing !== null) return;
     this.#settings.onEvent({ type: 'nodesRefused', code, detail: message });
     if (code === 'unknownConsumerGroup' && this.#assignment.queues.length > 0)
@@ -259,8 +246,6 @@ export class GroupMember {
         code: 'notPermitted',
         message: `Topic ${topic} has the permission \`${route.permission}\`, so nobody may read it.`,
       };
-    const refusal = this.#hasSessions ? null : await this.#allocate(topic);
-    if (refusal !== null) return refusal;
     if (unreadable !== undefined) return heartbeatGroupRefusal('read', topic, unreadable.group);
     const waiting = this.#assignment.queues.find((set) => {
       if (set.topic !== topic) return false;
@@ -270,27 +255,6 @@ export class GroupMember {
     return waiting === undefined
       ? null
       : { code: 'notActive', message: `Broker group ${waiting.group} has no master at the moment.` };
-  }
-
-  /**
-   * Polls for this member's queues when the pollux nodes are too old to support sessions. Such nodes may be unable to
-   * show dead letters, so messages are retried without limit.
-   */
-  async #allocate(topic: string): Promise<Refusal | null> {
-    const answer = await this.#ports.allocate?.(topic);
-    if (answer === undefined || this.#hasSessions) return null;
-    if (!answer.ok) return answer.refusal;
-    const { claimIdleMs } = this.#context.times;
-    const queues = this.#settings.topics.flatMap((one) =>
-      one === topic ? setsOf(answer.value) : this.#assignment.queues.filter((set) => set.topic === one),
-    );
-    const retry = {
-      ...DEFAULT_RETRY_POLICY,
-      maxAttempts: Number.POSITIVE_INFINITY,
-      longestRetryMs: claimIdleMs,
-    };
-    this.#applyAssignment({ queues, isPaused: false, retry, maxInFlight: null });
-    return null;
   }
 
   /**

@@ -54,12 +54,12 @@ export const CONSUMER_TIMES = {
   blockMs: 1_000,
   refreshMs: 2_000,
   claimIdleMs: 30_000,
-  /** How often a queue's owner checks for entries that consumers of earlier SDK releases left pending. */
+  /** How often a queue's owner checks for entries that consumers without a claim left pending. */
   sweepMs: 30_000,
   /** A consumer prefetches as many messages as it handled in this time. */
   paceMs: 100,
   /**
-   * In a handover, fetched messages may still start for this long. A new owner of an earlier release would pick them
+   * In a handover, fetched messages may still start for this long. A new owner that may not run scripts would pick them
    * up only after its `claimIdleMs`.
    */
   drainMs: 300,

@@ -11,7 +11,7 @@ import type { ExternalOptions } from '../external/port.ts';
 import { SDK_LIMITS } from '../limits.ts';
 import { isSchema } from '../message-schema.ts';
 import { wrongInput } from '../producer-input.ts';
-import type { Member, RouteClientOptions } from '../route-client.ts';
+import type { RouteClientOptions } from '../route-client.ts';
 import type { SdkListener } from '../sdk-event.ts';
 import { defaultApplication } from '../system-ports.ts';
 import type { BatchHandler, Handler, MemberSettings, StartFrom } from './delivery.ts';
@@ -32,8 +32,6 @@ export type ConsumerInit<Value = unknown> = RouteClientOptions &
     readonly member?: string;
     /** Shown by `pollux topic clients`; default: the name of the package or script. */
     readonly application?: string;
-    /** All members of the consumer group, this one included. Used only until an upgrade of pollux is finished. */
-    readonly members?: readonly Member[];
     /** Resolves when the message has been handled. Omit it to read with `for await`. */
     readonly handler?: Handler<Value>;
     /** Handles several messages in one call, instead of `handler`. A batch never waits for messages that are not sent yet. */
@@ -67,7 +65,7 @@ export type ConsumerInit<Value = unknown> = RouteClientOptions &
     readonly blockMs?: number;
     /** How often the route is refreshed; default 2 s. It is also refreshed as soon as pollux reports a change. */
     readonly refreshMs?: number;
-    /** Messages that a consumer of an earlier release leaves pending for this long are taken over; default 30 s. */
+    /** Messages that a consumer without a claim on the queue leaves pending for this long are taken over; default 30 s. */
     readonly claimIdleMs?: number;
     /** Receives events about connections, queues and failures. Without it, failures go to standard error. */
     readonly onEvent?: SdkListener;
@@ -121,10 +119,6 @@ const RULES: Readonly<Record<Exclude<keyof ConsumerInit, keyof RouteClientOption
     `a text of at most ${LIMITS.nameCharacters} characters`,
     (value) => typeof value === 'string' && value.length <= LIMITS.nameCharacters,
   ],
-  members: [
-    'an array of { member, idc }',
-    (value) => Array.isArray(value) && value.every((one) => isName(one?.member)),
-  ],
   handler: FUNCTION,
   batchHandler: FUNCTION,
   maxBatchSize: numberFrom(1, CONSUMER_LIMITS.mostBatchSize),
@@ -169,7 +163,7 @@ export function checkOptions(
     if ((value == null && field !== 'consumerGroup') || accepts(value)) continue;
     return wrongInput(field, value, expected);
   }
-  const { topic, topics, consumerGroup, members, username } = options;
+  const { topic, topics, consumerGroup, username } = options;
   if ((topic == null) === (topics == null))
     return invalid(
       'topic',
@@ -186,8 +180,6 @@ export function checkOptions(
       .replace(/[^\w.-]/g, '-')
       .slice(0, LIMITS.nameCharacters) ||
       'consumer');
-  if (members?.every((one) => one.member !== member))
-    return invalid('members', `lacks ${member}`, 'all members of the consumer group, this one included');
   return accepted({
     topics: topic == null ? [...new Set(topics)] : [topic],
     tags: options.tags?.slice(),

@@ -1,5 +1,5 @@
 /**
- * A `QueueStore` for a Redis user that may not run scripts. It uses only the plain commands of earlier releases, and
+ * A `QueueStore` for a Redis user that may not run scripts. It uses only the plain commands of Streams, and
  * delivers every message at least once. Queue ownership (the generation, a fencing token) is not checked, and attempts
  * are counted in memory.
  */

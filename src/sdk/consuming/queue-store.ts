@@ -85,7 +85,7 @@ export type TakenEntries = {
   readonly trimmed: number;
   /**
    * `drained`: no new entries are left. `more`: there may be more. `blocked`: this ordered queue must not be read on
-   * yet, because the topic's queues are changing, or because a consumer of an earlier release still has entries of it.
+   * yet, because the topic's queues are changing, or because a consumer without a claim still has entries of it.
    */
   readonly state: 'drained' | 'more' | 'blocked';
   readonly newestId: string | null;

@@ -111,7 +111,7 @@ export class QueueWork {
   }
 
   /**
-   * The entries whose idle time a renewal resets, so that no consumer of an earlier release takes them over. Each costs
+   * The entries whose idle time a renewal resets, so that no consumer without a claim takes them over. Each costs
    * the master a command, so the many entries of batches are reset less often, and in turns.
    */
   entriesToTouch(takenBeforeMs: number): readonly string[] {

@@ -32,6 +32,12 @@ test('a report needs no token, and its address stands in for a missing IDC', asy
   );
 });
 
+test('an answer asks for the fields that an SDK of 0.6.0 sends only on request', async () => {
+  const { ask } = await served();
+  const answer = await ask(ENDPOINTS.clientSession, '/v1/sessions', { body: reportOf('s1') });
+  assert.deepEqual([answer.wantsSlow, answer.takesGateway, answer.wantsDiagnosis], [true, true, true]);
+});
+
 test('a polling consumer is answered its share, and a query never becomes a member', async () => {
   const { ask, world } = await served();
   world.join('new');

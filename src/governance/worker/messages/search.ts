@@ -205,13 +205,8 @@ export async function search(
 }
 
 /** Why the search does not cover the topics of this kind, or null if it does. */
-function whyLeftOut({ topic, delayed }: SearchQuery, kind: BrokerKind): string | null {
-  if (delayed && whyNot(kind, 'manageDelayed') !== null) return cannotText(kind, 'manageDelayed');
-  // Clients of 0.2.0 reject a page that holds a message of Kafka, so their searches of all topics must not find one.
-  return kind === 'kafka' && topic === undefined
-    ? 'Topics on Kafka were not searched. Name such a topic to search it.'
-    : null;
-}
+const whyLeftOut = ({ delayed }: SearchQuery, kind: BrokerKind): string | null =>
+  delayed && whyNot(kind, 'manageDelayed') !== null ? cannotText(kind, 'manageDelayed') : null;
 
 async function searchPlaces(
   ports: FeaturePorts,

@@ -23,8 +23,8 @@ import { KAFKA_LIMITS } from './settings.ts';
 
 const PROTOCOL_TYPE = 'consumer';
 /**
- * The assignors that the member offers. `range` is the default of Java and librdkafka. `roundrobin` is listed because
- * the SDK of 0.2.0 offers nothing else; such members accept a range assignment too.
+ * The assignors that the member offers. `range` is the default of Java and librdkafka. `roundrobin` is listed for
+ * stock consumers that offer nothing else; such members accept a range assignment too.
  */
 const ASSIGNORS = ['range', 'roundrobin'];
 

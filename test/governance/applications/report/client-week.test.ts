@@ -28,7 +28,7 @@ function producer(
     idc: null,
     topics: ['orders'],
     heardMsAgo: 0,
-    measures: meter.read(withSlow),
+    measures: { ...meter.read(), ...(!withSlow && { slow: undefined }) },
     perSecond: null,
     problems: [],
     consumer: null,

@@ -110,7 +110,7 @@ test("the dead letters of a RocketMQ topic in another cluster are outside the ca
   assert.deepEqual([page.refusal.code, page.refusal.field], ['unknownTopic', 'cluster']);
 });
 
-test('a search covers Kafka only if it names the topic, and says so otherwise', async () => {
+test('a search covers Kafka whether or not it names the topic', async () => {
   let looks = 0;
   const look: TopicBroker['look'] = async () => {
     looks += 1;
@@ -121,8 +121,8 @@ test('a search covers Kafka only if it names the topic, and says so otherwise', 
   ]);
   const query = { text: 'key-1', limit: 10, reader: 'operator' } as const;
   const ofAll = await views.messageSearch(query);
-  assert.ok(ofAll.ok);
-  assert.deepEqual([looks, ofAll.value.notes.length], [0, 1]);
+  assert.ok(ofAll.ok && looks > 0);
+  looks = 0;
   const ofTopic = await views.messageSearch({ ...query, topic: 'orders' });
   assert.ok(ofTopic.ok && looks > 0);
   assert.deepEqual(ofTopic.value.notes, [

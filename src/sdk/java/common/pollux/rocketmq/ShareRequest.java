@@ -49,7 +49,7 @@ final class ShareRequest {
     return this;
   }
 
-  /** Adds the lines in which a broker reports the sends that it has refused. Nodes of pollux 0.3.0 ignore them. */
+  /** Adds the lines in which a broker reports the sends that it has refused. */
   ShareRequest withRefusals(Collection<String> lines) {
     refusals = lines;
     return this;
