@@ -169,7 +169,7 @@ function evacuateUnder(program: (counters: ProgramCounters, isMoved: boolean) =>
 function count(counters: ProgramCounters, code: string): void {
   const { errors, denials } = counters;
   errors[code] = (errors[code] ?? 0) + 1;
-  counters.denials = { ...denials, noPermission: errors.NOPERM ?? 0 };
+  counters.denials = { ...denials, noPermission: errors['NOPERM'] ?? 0 };
 }
 
 test('errors that begin with a move pause the evacuation; moving back ends their alert', () => {
