@@ -257,6 +257,14 @@ export default {
       to: { path: '^src/contract/', dependencyTypesNot: ['type-only'] },
     },
     {
+      name: 'earlier-releases-are-confined',
+      comment:
+        'Only the replay of old logs and the restore of old backups may know what earlier releases did.',
+      severity: 'error',
+      from: { pathNot: '^src/(core/state|backup)/' },
+      to: { path: '^src/core/state/earlier/' },
+    },
+    {
       name: 'no-cycles',
       comment: 'Two files that import each other are one file, or lack a third.',
       severity: 'error',

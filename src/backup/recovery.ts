@@ -10,11 +10,11 @@ import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
 import { finish } from '../core/primitives/steps.ts';
 import type { RaftSnapshot, RestoredLog } from '../core/raft/types.ts';
 import { createMetadata, markApplied } from '../core/state/apply.ts';
+import { hadFixedMembers } from '../core/state/earlier/rules.ts';
 import { restoreSnapshot, writeSnapshot } from '../core/state/snapshot.ts';
 import type { MetadataState, MutableMetadata, TierMember } from '../core/state/state.ts';
 import { FEATURE_LEVEL } from '../core/state/state-parts.ts';
 import { addChange, addRecord } from '../core/state/tier/history.ts';
-import { MEMBERS_LEVEL } from '../core/state/tier/members.ts';
 import { lowestTerm } from '../core/state/tier/restore.ts';
 import type { Backup } from './backup-file.ts';
 import { planRestore, type RestoreStep } from './restore-plan.ts';
@@ -104,7 +104,7 @@ export function planRecovery(log: RestoredLog, terms: RecoveryTerms): Result<Rec
   const member = held.members.get(self);
   if (member === undefined)
     return refused('invalidRequest', `The data directory holds no tier of which ${self} is a node.`);
-  if (held.featureLevel < MEMBERS_LEVEL) {
+  if (hadFixedMembers(held)) {
     const why = "The tier's upgrade was not finished. Restore a backup instead: see docs/guides/backup.md.";
     return refused('upgradeUnfinished', why);
   }
@@ -113,7 +113,7 @@ export function planRecovery(log: RestoredLog, terms: RecoveryTerms): Result<Rec
     tierId: newTierId,
     sites: held.sites,
     tokens: held.tokens,
-    // The only node runs this release, and an older feature level could not store the tier's predecessors.
+    // The only node runs this release, so no other node can hold the upgrade back.
     featureLevel: FEATURE_LEVEL,
     members: new Map([[self, { name: self, site: member.site, ...configured, sinceIndex: 0 }]]),
     appliedIndex: held.appliedIndex,

@@ -7,14 +7,13 @@ import { randomUUID } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { commandLine } from '../core/primitives/command-line.ts';
 import { epoch, type GroupKey, parseGroupKey } from '../core/primitives/identifiers.ts';
-import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../core/primitives/refusal.ts';
-import { ORPHANS_LEVEL } from '../core/state/applications/orphan.ts';
 import { orphansOf } from '../core/state/applications/orphan-rules.ts';
 import { ownershipOf } from '../core/state/applications/ownership.ts';
 import { isOpen } from '../core/state/applications/request.ts';
 import { markApplied } from '../core/state/apply.ts';
 import { applyRule, type Command, type CommandType, checkLevel } from '../core/state/command.ts';
+import { upgradedTopic } from '../core/state/earlier/stored-states.ts';
 import { fileVersionOf, SHARED_ACCOUNTS } from '../core/state/groups/accounts.ts';
 import { notGivenBack } from '../core/state/groups/releases.ts';
 import { settingsOf } from '../core/state/groups/settings.ts';
@@ -31,12 +30,11 @@ import type {
   StopScope,
   Topic,
 } from '../core/state/state.ts';
-import { CONSUMERS_LEVEL } from '../core/state/state-parts.ts';
+import { BASE_LEVEL } from '../core/state/state-parts.ts';
 import { broadcastingPatch } from '../core/state/tier/consumer-groups.ts';
 import { patchTo } from '../core/state/tier/patches.ts';
 import { lowestTerm } from '../core/state/tier/restore.ts';
 import { epochByClock, predecessorsAfter } from '../core/state/tier/succession.ts';
-import { SUCCESSION_LEVEL } from '../core/state/tier/succession-state.ts';
 import { withChangeBegunAnew } from '../core/state/tier/topic-changes.ts';
 import type { Backup } from './backup-file.ts';
 
@@ -155,12 +153,10 @@ const wasReleased = ({ saved, held }: Sides, key: GroupKey): boolean =>
 function* groups(sides: Sides): Generator<Item> {
   const { saved, held, author } = sides;
   for (const group of saved.groups.values()) {
-    const { key, cluster, name, kind, watchOnly, capabilities, owner, labels } = group;
+    const { key, cluster, name, kind, watchOnly, capabilities, owner, labels, master } = group;
     const settings = settingsOf(group);
     const present = held.groups.get(key);
-    // Only a change of these two needs feature level 9.
     const isRelabelled = present?.owner !== owner || !isDeepStrictEqual(present.labels, labels);
-    const master = held.featureLevel >= SUCCESSION_LEVEL ? group.master : null;
     const add: RestoreCommand = {
       type: 'group.add',
       key,
@@ -319,17 +315,6 @@ const fixedPartOf = (topic: Topic | undefined) => ({
   completeSinceWallMs: 0,
 });
 
-/**
- * Returns the topic to restore. If the backup predates the trimming of acknowledged messages, trimming stays off for
- * the topic, because applications may rely on its old messages.
- */
-function savedTopic({ saved, held }: Sides, topic: Topic, present: Topic | undefined): Topic {
-  if (saved.featureLevel >= CONSUMERS_LEVEL || held.featureLevel < CONSUMERS_LEVEL) return topic;
-  const retention =
-    present === undefined ? { keepAcknowledgedMs: LIMITS.longestRetentionMs } : present.retention;
-  return { ...topic, ...(retention && { retention }) };
-}
-
 /** Dead letters that were settled since the backup are no difference in the declaration. */
 const declaredPartOf = (external: ExternalCluster | undefined) =>
   external && { ...external, settledLetters: [] };
@@ -349,9 +334,7 @@ function* externalClusters({ saved, held, author }: Sides): Generator<Item> {
 function* orphans({ saved, held }: Sides, { restoresApplications = true } = {}): Generator<Item> {
   const { ofTopic } = ownershipOf(held.applications.values());
   const withoutApplication = [...saved.applications]
-    .filter(
-      ([key]) => held.featureLevel >= ORPHANS_LEVEL && (!restoresApplications || held.applications.has(key)),
-    )
+    .filter(([key]) => !restoresApplications || held.applications.has(key))
     .flatMap(([, application]) => orphansOf(application))
     .filter(({ cluster, name }) => !held.topics.has(`${cluster}/${name}`) && !held.declaredTopics.has(name));
   for (const orphan of [...saved.orphanedTopics.values(), ...withoutApplication]) {
@@ -373,7 +356,7 @@ function* topics(sides: Sides): Generator<Item> {
   // A stop of writes names a log index of the tier that was saved, and lasts a day at most.
   for (const [key, { writeStop: _, ...original }] of sides.saved.topics) {
     const held = sides.held.topics.get(key);
-    const topic = savedTopic(sides, withChangeBegunAnew(original), held);
+    const topic = upgradedTopic(sides.saved, withChangeBegunAnew(original), held);
     const { cluster, name, owner } = topic;
     const patches = {
       labels: patchTo(topic.labels, held?.labels),
@@ -385,10 +368,9 @@ function* topics(sides: Sides): Generator<Item> {
       saved: topic,
       held,
       add: { type: 'topic.add', topic },
-      overwrite:
-        sides.held.featureLevel >= CONSUMERS_LEVEL && isDeepStrictEqual(fixedPartOf(topic), fixedPartOf(held))
-          ? { type: 'topic.set', cluster, name, owner, ...patches, ...sides.author }
-          : 'it differs; remove it first to restore the version in the backup',
+      overwrite: isDeepStrictEqual(fixedPartOf(topic), fixedPartOf(held))
+        ? { type: 'topic.set', cluster, name, owner, ...patches, ...sides.author }
+        : 'it differs; remove it first to restore the version in the backup',
       ...(topic.retention !== original.retention &&
         held === undefined && { detail: 'never trimmed, until `pollux topic set --keep-acknowledged`' }),
     };
@@ -435,10 +417,16 @@ function* consumerGroups({ saved, held, author }: Sides): Generator<Item> {
       saved: { ...group, pauses: [], wasResumed: true, proxiedTopics: [], isBroadcasting: true },
       held: present && { ...present, pauses: [], wasResumed: true, proxiedTopics: [], isBroadcasting: true },
       add: { type: 'consumerGroup.add', ...declared },
-      overwrite:
-        held.featureLevel >= CONSUMERS_LEVEL
-          ? { type: 'consumerGroup.set', cluster, name, owner, topics, maxInFlight, ...patches, ...author }
-          : 'it differs',
+      overwrite: {
+        type: 'consumerGroup.set',
+        cluster,
+        name,
+        owner,
+        topics,
+        maxInFlight,
+        ...patches,
+        ...author,
+      },
       ...(present === undefined && group.pauses && { detail: 'paused as in the backup' }),
     };
   }
@@ -681,9 +669,7 @@ function planTakeover(
   const command: RestoreCommand = {
     type: 'restore.begin',
     epoch: epoch(first),
-    ...(tier.state.featureLevel >= SUCCESSION_LEVEL && {
-      predecessors: predecessorsAfter(tier.state, state),
-    }),
+    predecessors: predecessorsAfter(tier.state, state),
     detail,
     ...author,
   };
@@ -698,6 +684,11 @@ function planTakeover(
  * that copy of their state.
  */
 export function planRestore(backup: Backup, tier: Backup, options: RestoreOptions): Result<RestorePlan> {
+  if (tier.state.featureLevel < BASE_LEVEL)
+    return refused(
+      'upgradeUnfinished',
+      'The nodes to restore into have not finished their upgrade. Run `pollux tier upgrade finish`, then try again.',
+    );
   const unknown = options.topics.find((key) => !backup.state.topics.has(key));
   if (unknown !== undefined)
     return refused(

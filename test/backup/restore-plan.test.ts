@@ -4,11 +4,9 @@ import type { Backup } from '../../src/backup/backup-file.ts';
 import { planRestore, type RestoreOptions } from '../../src/backup/restore-plan.ts';
 import { consumerGroupName, nodeName, topicName } from '../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../src/core/primitives/limits.ts';
-import { APPLY_LEVEL } from '../../src/core/state/applications/application.ts';
 import { withApprovedGrants } from '../../src/core/state/applications/approved-grants.ts';
-import { LOST_USERS_LEVEL } from '../../src/core/state/groups/lost-users.ts';
 import { restoreSnapshot } from '../../src/core/state/snapshot.ts';
-import { BROKER_SETS_LEVEL, GOVERNANCE_LEVEL, ROTATIONS_LEVEL } from '../../src/core/state/state-parts.ts';
+import { BASE_LEVEL } from '../../src/core/state/state-parts.ts';
 import { applicationOf } from '../core/state/applications/application-fixture.ts';
 import {
   applyId,
@@ -33,7 +31,6 @@ const backupOf = ({ store }: Ledger, takenAt = NIGHT): Backup => ({
 });
 const founded = (featureLevel?: number): Ledger =>
   new Ledger(featureLevel).accept({ ...bootstrap, tierId: 'tier-2' });
-const newTier = (): Ledger => founded().accept({ type: 'tier.raiseLevel', level: 2 });
 
 /** Carries the plan out. Returns its steps in words, or the code of its refusal. */
 function restore(backup: Backup, tier: Ledger, options: Partial<RestoreOptions> = {}): string[] | string {
@@ -52,7 +49,6 @@ function restore(backup: Backup, tier: Ledger, options: Partial<RestoreOptions> 
 test('a new tier gets what operators declared, and no token; a second run finds nothing to do', () => {
   const lost = currentMaster().accept(
     addTopic('paid'),
-    { type: 'tier.raiseLevel', level: 2 },
     { type: 'token.add', token: { ...bootstrap.token, id: 'leaked', sha256: 'ab' } },
     { type: 'keyValue.set', key: 'k', value: 'v' },
     { type: 'naming.putKeyValue', namespace: 'n', key: 'k', value: 'v' },
@@ -70,7 +66,7 @@ test('a new tier gets what operators declared, and no token; a second run finds 
     { type: 'restore.closedIdc', idc: IDC_A, state: 'drained' },
     { type: 'restore.evacuatedGroup', idc: IDC_A, key: ORDERS },
   );
-  const tier = newTier();
+  const tier = founded();
   restore(backupOf(lost), tier);
   const saved = backupOf(lost).state;
   const held = backupOf(tier).state;
@@ -93,18 +89,14 @@ test('a new tier gets what operators declared, and no token; a second run finds 
 test('a restored group keeps the name and the settings of its Sentinels, and no other group gets that name', () => {
   const sentinels = [{ address: '10.0.0.1:26379', quorum: 2, settings: [['parallel-syncs', '3'] as const] }];
   const fromSentinels = { name: 'shop', sentinels };
-  const level = { type: 'tier.raiseLevel', level: 4 } as const;
-  const tier = founded().accept(level);
-  restore(
-    backupOf(new Ledger().accept(bootstrap, level, addGroup('orders', 7_101, { fromSentinels }))),
-    tier,
-  );
+  const tier = founded();
+  restore(backupOf(new Ledger().accept(bootstrap, addGroup('orders', 7_101, { fromSentinels }))), tier);
   assert.deepEqual(tier.group().fromSentinels, fromSentinels);
   assert.throws(() => tier.accept(addGroup('shop', 7_201)), /as main\/shop already/);
 });
 
 test('a group that is newer than the backup is declared above its former epochs too', () => {
-  const tier = newTier();
+  const tier = founded();
   restore(backupOf(new Ledger().accept(bootstrap)), tier);
   const { phase } = tier.accept(addGroup()).group();
   assert.equal(phase.kind === 'fencing' && phase.epoch, SECONDS_AT_DAY + 1);
@@ -122,20 +114,19 @@ test('the same tier keeps what differs unless told otherwise, and leaves a relea
 test('one topic comes back alone, and the plan shows where the tier would refuse it', () => {
   const night = backupOf(currentMaster().accept(addTopic('paid'), addTopic('sent')));
   assert.deepEqual(restore(night, currentMaster(), { topics: ['main/paid'] }), ['add topic']);
-  assert.deepEqual(restore(night, newTier(), { topics: ['main/paid'] }), ['refused topic']);
+  assert.deepEqual(restore(night, founded(), { topics: ['main/paid'] }), ['refused topic']);
   assert.equal(restore(night, currentMaster(), { topics: ['main/typo'] }), 'invalidRequest');
 });
 
 test('a takeover is refused with a wrong clock, a wrong epoch or an unfinished upgrade', () => {
   const night = backupOf(currentMaster());
-  assert.equal(restore(backupOf(currentMaster(), '2026-02-01T00:00:00.000Z'), newTier()), 'staleEpoch');
-  assert.equal(restore(night, newTier(), { epoch: 1 }), 'staleEpoch');
-  assert.equal(restore(night, newTier(), { epoch: 2 ** 31 }), 'limitReached');
-  assert.equal(restore(night, founded(0)), 'upgradeUnfinished');
+  assert.equal(restore(backupOf(currentMaster(), '2026-02-01T00:00:00.000Z'), founded()), 'staleEpoch');
+  assert.equal(restore(night, founded(), { epoch: 1 }), 'staleEpoch');
+  assert.equal(restore(night, founded(), { epoch: 2 ** 31 }), 'limitReached');
+  assert.equal(restore(night, founded(BASE_LEVEL - 1)), 'upgradeUnfinished');
 });
 
 test('a restored broker set keeps its unclean election', () => {
-  const upgraded = { type: 'tier.raiseLevel', level: BROKER_SETS_LEVEL } as const;
   const unchanged = { policy: null, onShortage: null, detectionMs: null, by: 'eve', wallMs: 1 };
   const unclean = {
     type: 'brokerSet.setPolicy',
@@ -143,25 +134,24 @@ test('a restored broker set keeps its unclean election', () => {
     ...unchanged,
     uncleanElection: true,
   } as const;
-  const tier = newTier().accept(upgraded);
-  restore(backupOf(new Ledger().accept(bootstrap, upgraded, applyId(1), unclean)), tier);
+  const tier = founded();
+  restore(backupOf(new Ledger().accept(bootstrap, applyId(1), unclean)), tier);
   assert.equal(tier.store.brokerSets.get(BROKER_A)?.uncleanElection, true);
 });
 
 test('a broker set that came early learns of its other brokers, unless it elected a master of an old epoch', () => {
   const night = backupOf(new Ledger().accept(bootstrap, applyId(1), applyId(2), elect(1, 0)));
-  const tier = newTier().accept(registerBroker(1));
+  const tier = founded().accept(registerBroker(1));
   assert.deepEqual(restore(night, tier), ['add broker set']);
   const { brokers, master, unproven, nextBrokerId } = tier.store.brokerSets.get(BROKER_A) ?? assert.fail();
   assert.deepEqual(
     [[...brokers.keys()], master, unproven, nextBrokerId],
     [[1, 2], null, true, SECONDS_AT_DAY + 1],
   );
-  assert.deepEqual(restore(night, newTier().accept(applyId(1), elect(1, 0))), ['refused broker set']);
+  assert.deepEqual(restore(night, founded().accept(applyId(1), elect(1, 0))), ['refused broker set']);
 });
 
 test('a new tier knows how the servers were found, and names those that a release has left', () => {
-  const raise = { type: 'tier.raiseLevel', level: 3 } as const;
   const asFound = addGroup().replicas.map(({ id }) => ({
     replica: id,
     incarnation: null,
@@ -172,16 +162,15 @@ test('a new tier knows how the servers were found, and names those that a releas
     users: [],
     login: 'v1.sealed',
   }));
-  const lost = new Ledger().accept(bootstrap, raise, { ...addGroup(), asFound });
-  const tier = founded().accept(raise);
+  const lost = new Ledger().accept(bootstrap, { ...addGroup(), asFound });
+  const tier = founded();
   restore(backupOf(lost), tier);
   assert.deepEqual(tier.store.groups.get(ORDERS)?.asFound, asFound);
   lost.accept({ type: 'group.remove', key: ORDERS, releasedWallMs: 1 });
-  assert.deepEqual(restore(backupOf(lost), founded().accept(raise)), ['skip release']);
+  assert.deepEqual(restore(backupOf(lost), founded()), ['skip release']);
 });
 
 test('a new tier gets the readers back; the same tier revives none that was removed', () => {
-  const level = { type: 'tier.raiseLevel', level: 3 } as const;
   const reader = {
     name: 'backup',
     role: 'stream',
@@ -189,14 +178,14 @@ test('a new tier gets the readers back; the same tier revives none that was remo
     sealedPassword: 'v1.a',
     sealedOrigin: null,
   } as const;
-  const tier = currentMaster().accept(level, { type: 'reader.set', key: ORDERS, reader, ...author });
+  const tier = currentMaster().accept({ type: 'reader.set', key: ORDERS, reader, ...author });
   const backup = backupOf(tier);
-  assert.deepEqual(restore(backup, founded().accept(level)), ['add group', 'add reader']);
+  assert.deepEqual(restore(backup, founded()), ['add group', 'add reader']);
   tier.accept({ type: 'reader.remove', key: ORDERS, name: 'backup', ...author });
   assert.deepEqual(restore(backup, tier), ['skip reader']);
 });
 
-const strict = { type: 'tier.raiseLevel', level: 5, refusesUndeclared: true } as const;
+const strict = { type: 'consumerGroup.setUndeclared', refusesUndeclared: true, ...author } as const;
 const billing = { cluster: MAIN, name: consumerGroupName('billing') };
 
 const withConsumers = (): Ledger =>
@@ -216,7 +205,7 @@ const withConsumers = (): Ledger =>
 
 test('a new tier gets retention, consumer groups with their pauses, and the refusal of undeclared ones', () => {
   const night = backupOf(withConsumers());
-  const tier = founded().accept({ type: 'tier.raiseLevel', level: 5 });
+  const tier = founded();
   assert.deepEqual(restore(night, tier), ['add group', 'add consumer group', 'add policy', 'add topic']);
   for (const field of ['topics', 'consumerGroups', 'refusesUndeclared'] as const)
     assert.deepEqual(tier.store[field], night.state[field], field);
@@ -257,14 +246,12 @@ test('after the restore of an older backup, no consumer is refused and no messag
 });
 
 test('a schedule comes back with the windows that it used, and a rotation leaves no IDC closed', () => {
-  const level = { type: 'tier.raiseLevel', level: ROTATIONS_LEVEL } as const;
   const lost = currentMaster().accept(
-    level,
     command('schedule.set'),
     command('schedule.run'),
     command('rotation.step'),
   );
-  const tier = founded().accept(level);
+  const tier = founded();
   const steps = restore(backupOf(lost), tier);
   assert.ok(steps.includes('skip closed IDC') && steps.includes('add rotation schedule'), String(steps));
   assert.deepEqual([tier.store.idcStates.size, tier.store.reports], [0, []]);
@@ -272,12 +259,9 @@ test('a schedule comes back with the windows that it used, and a rotation leaves
 });
 
 test('declared RocketMQ topics come back before any broker has registered, and replace others only if asked', () => {
-  const upgrade = { type: 'tier.raiseLevel', level: GOVERNANCE_LEVEL } as const;
   const topic = declaredTopic('paid', { order: true, owner: 'sales', labels: { team: 'a' } });
-  const saved = backupOf(
-    founded().accept(upgrade, { type: 'rocketmqTopic.add', topic, near: 'prefer', ...author }),
-  );
-  const tier = founded().accept(upgrade);
+  const saved = backupOf(founded().accept({ type: 'rocketmqTopic.add', topic, near: 'prefer', ...author }));
+  const tier = founded();
   const held = () => [tier.store.declaredTopics.get('paid'), tier.store.topicNears.get('paid')];
   restore(saved, tier);
   assert.deepEqual(held(), [topic, 'prefer']);
@@ -295,18 +279,16 @@ test('declared RocketMQ topics come back before any broker has registered, and r
 });
 
 test('applications come back with their topics on both kinds of broker, and with the policy that requires them', () => {
-  const upgrade = { type: 'tier.raiseLevel', level: GOVERNANCE_LEVEL } as const;
   const application = applicationOf('shop', 'S1', ['paid', 'shipped']);
   const saved = backupOf(
     currentMaster().accept(
-      upgrade,
       addTopic('paid'),
       { type: 'rocketmqTopic.add', topic: declaredTopic('shipped'), near: null, ...author },
       { type: 'application.set', application, ...author },
       { type: 'application.setPolicy', requiresApplication: true, ...author },
     ),
   );
-  const tier = founded().accept(upgrade);
+  const tier = founded();
   restore(saved, tier);
   const { applications, topics, declaredTopics, requiresApplication } = tier.store;
   assert.deepEqual(
@@ -326,19 +308,17 @@ test('applications come back with their topics on both kinds of broker, and with
 });
 
 test('approved grants and a declared broadcast come back', () => {
-  const upgrade = { type: 'tier.raiseLevel', level: APPLY_LEVEL } as const;
   const declared = applicationOf('shop', 'S1', ['paid']);
   const application = withApprovedGrants(declared, [{ topic: 'paid', use: 'read', application: 'audit' }]);
   const group = { cluster: declared.cluster, name: declared.name, owner: '', labels: {} };
   const saved = backupOf(
     currentMaster().accept(
-      upgrade,
       addTopic('paid'),
       { type: 'application.set', application, ...author },
       { type: 'consumerGroup.add', ...group, declaresBroadcasting: true },
     ),
   );
-  const tier = founded().accept(upgrade);
+  const tier = founded();
   const assertRestored = (): void => {
     assert.deepEqual(tier.store.applications.get('main/shop')?.topics[0]?.approvedGrants, {
       read: ['audit'],
@@ -356,14 +336,13 @@ test('approved grants and a declared broadcast come back', () => {
 });
 
 test('a new tier knows the users that a failover has lost', () => {
-  const raise = { type: 'tier.raiseLevel', level: LOST_USERS_LEVEL } as const;
-  const lost = currentMaster().accept(raise, {
+  const lost = currentMaster().accept({
     type: 'group.noteLostUsers',
     key: ORDERS,
     lost: ['shop'],
     restored: [],
   });
-  const tier = founded().accept(raise);
+  const tier = founded();
   restore(backupOf(lost), tier);
   assert.deepEqual(tier.store.groups.get(ORDERS)?.lostUsers, ['shop']);
 });

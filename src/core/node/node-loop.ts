@@ -537,13 +537,7 @@ export class NodeLoop {
       this.#members.request(requester, request, now);
       return;
     }
-    const index = this.#raft.status().lastIndex + this.#proposals.count + 1;
-    const fits =
-      request.type === 'propose'
-        ? this.#applied.budget().checkProposal(request.command, index)
-        : accepted(null);
-    if (fits.ok) this.#perform(this.#coordinator.request(requester, request, now));
-    else this.#out.answer(requester, fits);
+    this.#perform(this.#coordinator.request(requester, request, now));
   }
 
   #fromPeer(from: NodeName, message: PeerMessage, now: Instant): void {

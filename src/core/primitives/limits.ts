@@ -259,8 +259,6 @@ export const LIMITS = {
   labelsPerObject: 32,
   keyValues: 10_000,
   operatorTokens: 2_048,
-  /** The limit of tokens until an upgrade from a release without roles is finished. */
-  tokensWithoutRoles: 256,
   /** Applications or broker groups in the scope of one token. */
   namesPerScope: 64,
   /** Separate runs of resent or dropped letters in one dead-letter queue, and bitmaps for those beyond. */

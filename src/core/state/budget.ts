@@ -3,23 +3,19 @@
  * that none can starve another. A command that adds data is applied, measured, and rolled back if it grew a share
  * beyond its limit. Every node does so at the same log index and gets the same result, because the count depends
  * only on the content. The same journal rolls back a refused transaction.
+ *
+ * All nodes must refuse alike, so any change to a limit or to the counting needs a new feature level.
  */
 import { LIMITS, STATE_SHARES, type StateShare } from '../primitives/limits.ts';
-import { accepted, type Result, refused } from '../primitives/refusal.ts';
+import { type Result, refused } from '../primitives/refusal.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
-import { isRolledBack } from './applications/transaction.ts';
 import { checkCommittedNames } from './broker-names/collisions.ts';
 import { applyRule, type Command, type CommandType } from './command.ts';
-import { checkCommand } from './command-codec.ts';
+import { ignoredBudget, keptRefusedChange } from './earlier/rules.ts';
 import { type Change, recordingStore } from './journal.ts';
 import { FIELD_NAMES, type FieldName, fieldNamed, type MutableMetadata } from './state.ts';
 import type { References } from './state-field.ts';
 
-/**
- * The feature level from which the budget is enforced. Nodes below it accept what the budget refuses, so any
- * change to a limit or to the counting also needs a new level.
- */
-const BUDGET_LEVEL = 2;
 /** An upper bound for the snapshot bytes of all field names, and of the fields that the budget does not count. */
 const FRAME_BYTES = 8 * 1024;
 
@@ -164,8 +160,6 @@ export class StateBudget {
   readonly #references: References = new Map();
   /** The changes made by the current command, recorded only if it may have to be rolled back. */
   #changes: Change[] | null = null;
-  /** Bytes reserved for proposals that are not applied yet. `requestsInFlight` bounds their number. */
-  #reserved: (Growth & { readonly index: number })[] = [];
 
   private constructor(store: MutableMetadata, limits: ShareBytes) {
     this.#store = store;
@@ -213,35 +207,10 @@ export class StateBudget {
 
   /** Applies a command without checking its names. A plan checks those of all its commands together, which is cheaper. */
   applyWithinBudget(command: Command): Result<null> {
-    if (this.#store.featureLevel < BUDGET_LEVEL) return applyRule(this.#recording, command);
+    if (ignoredBudget(this.#store)) return applyRule(this.#recording, command);
     const result = addsData(command) ? this.#applyIfItFits(command) : applyRule(this.#recording, command);
     if (result.ok) this.#trimHistory();
     return result;
-  }
-
-  /**
-   * Below {@link BUDGET_LEVEL}, followers may not enforce the budget. So the leader tries a client's command
-   * before proposing it at `index`, and reserves the bytes until that index is applied.
-   */
-  checkProposal(command: Command, index: number): Result<null> {
-    if (this.#store.featureLevel >= BUDGET_LEVEL || !addsData(command)) return accepted(null);
-    // Validate first, because the trial below applies the command and assumes that it is well-formed.
-    const shape = checkCommand(command);
-    if (!shape.ok) return shape;
-    const { growth, changes } = this.#try(command);
-    this.#undo(changes);
-    this.#reserved = this.#reserved.filter(
-      (one) => one.index > this.#store.appliedIndex && one.index < index,
-    );
-    for (const { share, bytes } of growth) {
-      const taken = this.#reserved.reduce(
-        (sum, one) => sum + (one.share === share ? one.bytes : 0),
-        this.#used[share],
-      );
-      if (taken + bytes > this.#limits[share]) return this.#refusal({ share, bytes }, taken);
-    }
-    this.#reserved.push(...growth.map((one) => ({ ...one, index })));
-    return accepted(null);
   }
 
   #applyIfItFits(command: Command): Result<null> {
@@ -249,7 +218,7 @@ export class StateBudget {
     const excess = growth.find(({ share }) => this.#used[share] > this.#limits[share]);
     if (excess === undefined) return result;
     this.#undo(changes);
-    return this.#refusal(excess, this.#used[excess.share]);
+    return this.#refusal(excess);
   }
 
   /**
@@ -274,17 +243,16 @@ export class StateBudget {
     const result = applyRule(this.#recording, command);
     this.#changes = null;
     if (result.ok || command.type !== 'application.transaction') return { result, changes };
-    const { featureLevel } = this.#store;
-    this.#undo(changes.filter((change) => isRolledBack(change, featureLevel)));
-    return { result, changes: changes.filter((change) => !isRolledBack(change, featureLevel)) };
+    this.#undo(changes.filter((change) => !keptRefusedChange(this.#store, change)));
+    return { result, changes: changes.filter((change) => keptRefusedChange(this.#store, change)) };
   }
 
-  #refusal({ share, bytes }: Growth, takenBytes: number): Result<null> {
+  #refusal({ share, bytes }: Growth): Result<null> {
     const { what, remedy } = REFUSALS[share];
     return refused(
       'limitReached',
       `All ${what} together may take ${this.#limits[share]} bytes (${share}) and now use ` +
-        `${takenBytes}; this change needs ${bytes} more. ${remedy}, and try again.`,
+        `${this.#used[share]}; this change needs ${bytes} more. ${remedy}, and try again.`,
       { expected: `${what} of at most ${this.#limits[share]} bytes together` },
     );
   }

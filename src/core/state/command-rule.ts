@@ -20,13 +20,11 @@ export type Announced = 'phase' | 'routes' | 'nothing';
 
 /**
  * The feature level from which a command may be proposed, and the level of each field that was added later,
- * by its path, such as `topic.retention`. Without an entry, a command or field is always allowed.
+ * by its path, such as `topic.retention`. Only what the previous release does not know has an entry.
  */
-type Levels<Field extends string = string, Of = never> = {
+type Levels<Field extends string = string> = {
   readonly command?: number;
   readonly fields?: { readonly [Path in Field | `${Field}.${string}`]?: number };
-  /** For a limit that was raised at `level`: `beyond` describes the value that older releases cannot read, if any. */
-  readonly values?: { readonly level: number; beyond(command: Of): string | null };
 };
 
 type CommandRule<Schema extends CommandSchema = CommandSchema> = {
@@ -36,10 +34,10 @@ type CommandRule<Schema extends CommandSchema = CommandSchema> = {
   readonly announces: Announced;
   /** True if the command changes the broker group that its `key` names. */
   readonly isOfGroup: boolean;
-  readonly levels: Levels<string, Replicated<Schema>>;
+  readonly levels: Levels;
 };
 
-type LevelsOf<Schema extends CommandSchema> = Levels<keyof z.output<Schema> & string, Replicated<Schema>>;
+type LevelsOf<Schema extends CommandSchema> = Levels<keyof z.output<Schema> & string>;
 
 export const commandRule = <const Schema extends CommandSchema>(
   schema: Schema,
@@ -64,21 +62,20 @@ function hasField(value: unknown, path: readonly string[]): boolean {
 }
 
 /** Refuses a command that a node of an older release could not decode, because that node would exit. */
-export function checkLevels<Of extends { readonly type: string }>(
-  command: Of,
-  { command: ofCommand = 0, fields = {}, values }: Levels<string, Of>,
+export function checkLevels(
+  command: { readonly type: string },
+  { command: ofCommand = 0, fields = {} }: Levels,
   featureLevel: number,
 ): Result<null> {
   const tooNew = Object.entries(fields).find(
     ([field, level = 0]) => level > featureLevel && hasField(command, field.split('.')),
   );
-  const beyond = values !== undefined && values.level > featureLevel ? values.beyond(command) : null;
-  if (ofCommand <= featureLevel && tooNew === undefined && beyond === null) return accepted(null);
+  if (ofCommand <= featureLevel && tooNew === undefined) return accepted(null);
   const [field] = tooNew ?? [];
   const what = ofCommand > featureLevel || field === undefined ? command.type : `${field} of ${command.type}`;
   return refused(
     'upgradeUnfinished',
-    `The tier does not use ${beyond ?? what} before its upgrade is finished: run \`pollux tier upgrade finish\`, then try again.`,
+    `The tier does not use ${what} before its upgrade is finished: run \`pollux tier upgrade finish\`, then try again.`,
     field === undefined ? {} : { field },
   );
 }

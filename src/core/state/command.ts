@@ -16,6 +16,7 @@ import { REQUEST_COMMANDS } from './applications/request-commands.ts';
 import { SERVICE_HOST_COMMANDS } from './applications/service-hosts.ts';
 import { TRANSACTION_COMMANDS } from './applications/transaction.ts';
 import { type Announced, checkLevels } from './command-rule.ts';
+import { RETIRED_COMMANDS } from './earlier/retired-commands.ts';
 import { ACCESS_COMMANDS } from './groups/access.ts';
 import { ACCOUNTS_COMMANDS } from './groups/accounts.ts';
 import { DECLARATION_COMMANDS } from './groups/declare.ts';
@@ -89,6 +90,7 @@ const [first, ...others] = [
   ...SUCCESSION_COMMANDS,
   ...BROKER_SET_COMMANDS,
   ...UPGRADE_COMMANDS,
+  ...RETIRED_COMMANDS,
 ] as const;
 
 export const commandSchema = z.discriminatedUnion('type', [

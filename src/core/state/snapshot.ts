@@ -10,6 +10,7 @@ import { InvariantError } from '../primitives/assert.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { finish, type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
 import { createMetadata } from './apply.ts';
+import { EARLIER_FIELD_LEVELS, hasOriginalFormat } from './earlier/stored-states.ts';
 import { JsonCursor } from './json-cursor.ts';
 import {
   FIELD_NAMES,
@@ -29,15 +30,18 @@ const FORMATS = { original: 1, withLevel: 2 } as const;
 const encoder = new TextEncoder();
 const fieldNameSchema = z.string();
 
+/** The feature level from which snapshots have the field. */
+const levelOf = (name: FieldName): number => fieldNamed(name).level ?? EARLIER_FIELD_LEVELS[name] ?? 0;
+
 /**
  * The snapshot's text in pieces. Fields above the current feature level are left out, so that a node can still be
  * rolled back to the older release.
  */
 function* piecesOf(state: MetadataState): JsonPieces {
-  const known = FIELD_NAMES.filter((name) => (fieldNamed(name).level ?? 0) <= state.featureLevel);
+  const known = FIELD_NAMES.filter((name) => levelOf(name) <= state.featureLevel);
   // All fields are captured before the first pause.
   const captured = known.map((name) => ({ name, pieces: fieldNamed(name).write(state[name]) }));
-  let opening = `${String.fromCharCode(state.featureLevel === 0 ? FORMATS.original : FORMATS.withLevel)}{`;
+  let opening = `${String.fromCharCode(hasOriginalFormat(state) ? FORMATS.original : FORMATS.withLevel)}{`;
   for (const { name, pieces } of captured) {
     yield `${opening}"${name}":`;
     yield* pieces;
@@ -124,7 +128,7 @@ function* readFields(
     return { field, why: `${error instanceof Error ? error.message : error} (byte ${cursor.offset})` };
   }
   if (cursor.offset !== encoded.length) return { field: 'its end', why: 'further bytes follow' };
-  const missing = [...unread].find((name) => fieldNamed(name).level === undefined);
+  const missing = [...unread].find((name) => levelOf(name) === 0);
   return missing === undefined ? null : { field: missing, why: 'the field is missing' };
 }
 

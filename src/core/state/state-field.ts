@@ -28,7 +28,7 @@ type Encoding<Held> = {
 
 export type StateField<Held> = Encoding<Held> & {
   empty(): Held;
-  /** The feature level of the tier from which snapshots have the field; left out for those that always do. */
+  /** The feature level from which snapshots have the field. Left out for the fields that the previous release knows. */
   readonly level?: number;
 };
 

@@ -13,11 +13,11 @@ import { epoch, NAME_PATTERN, type Term, term } from '../primitives/identifiers.
 import { LIMITS } from '../primitives/limits.ts';
 import { applicationSchema } from './applications/application.ts';
 import { NOTIFICATION_FIELDS } from './applications/notifications.ts';
-import { ORPHANS_LEVEL, orphanKey, orphanSchema } from './applications/orphan.ts';
+import { orphanKey, orphanSchema } from './applications/orphan.ts';
 import { requestSchema } from './applications/request.ts';
 import { laneRecordSchema, serviceHostSchema } from './applications/service.ts';
 import { groupAccessSchema } from './groups/access-state.ts';
-import { AS_FOUND_LEVEL, asFoundShape, sealedLoginSchema } from './groups/as-found.ts';
+import { asFoundShape, sealedLoginSchema } from './groups/as-found.ts';
 import { fromSentinelsSchema } from './groups/from-sentinels.ts';
 import {
   checkpointSchema,
@@ -39,27 +39,15 @@ import {
   movableKey,
   returnRuleSchema,
 } from './site-moves/drill-state.ts';
-import {
-  fromLevel,
-  list,
-  pairs,
-  SMALL_MEMBER_BYTES,
-  type StateField,
-  single,
-  valuesBy,
-  whole,
-} from './state-field.ts';
+import { list, pairs, SMALL_MEMBER_BYTES, type StateField, single, valuesBy, whole } from './state-field.ts';
 import {
   addressSchema,
-  CONSUMERS_LEVEL,
   clusterNameSchema,
   consumerGroupNameSchema,
   countSchema,
   detailSchema,
   epochSchema,
   featureLevelSchema,
-  GOVERNANCE_LEVEL,
-  GRANTS_LEVEL,
   groupKeySchema,
   groupNameSchema,
   historyEvidenceSchema,
@@ -72,7 +60,6 @@ import {
   offsetSchema,
   opaqueSchema,
   type Replicated,
-  ROTATIONS_LEVEL,
   recordIdSchema,
   replicaIdSchema,
   siteNameSchema,
@@ -81,7 +68,7 @@ import {
   wallMsSchema,
 } from './state-parts.ts';
 import { kafkaNoteSchema, settledOnKafkaSchema } from './tier/kafka-notes.ts';
-import { predecessorsSchema, SUCCESSION_LEVEL, successorSchema } from './tier/succession-state.ts';
+import { predecessorsSchema, successorSchema } from './tier/succession-state.ts';
 
 // The tier itself.
 
@@ -510,7 +497,7 @@ export const topicSchema = z.strictObject({
   writeStop: z
     .strictObject({ untilWallMs: wallMsSchema, by: textSchema, sinceIndex: countSchema })
     .optional(),
-  /** Kafka's `max.message.bytes` before a tier of feature level 8 set it to 0, so that reopening can restore it. */
+  /** Kafka's `max.message.bytes` before an earlier release set it to 0, so that reopening can restore it. */
   batchBytes: countSchema.optional(),
   /** At most one for each Kafka cluster. It stays after a move, because the topic may return. */
   kafkaNotes: z.array(kafkaNoteSchema).optional(),
@@ -707,8 +694,7 @@ export const keptTailSchema = z.strictObject({
 export type KeptTail = Replicated<typeof keptTailSchema>;
 export type TailCounts = Pick<KeptTail, keyof typeof tailCountsShape>;
 
-/** The feature level from which every node keeps `LIMITS.tailsKept` tails. Earlier releases keep fewer. */
-export const MORE_TAILS_LEVEL = 11;
+/** How many tails a node kept when it saved one whose record lacks `tailsKept`. */
 export const EARLIER_TAILS_KEPT = 64;
 
 const historyRecordSchema = z.strictObject({
@@ -734,7 +720,7 @@ const historyRecordSchema = z.strictObject({
   }),
   /** The old master's saved unreplicated writes. Null if it never returned with any, or they were not saved. */
   tail: keptTailSchema.nullable(),
-  /** How many tails a node kept when this one was saved. Left out below `MORE_TAILS_LEVEL`. */
+  /** How many tails a node kept when this one was saved. Records from before 0.6.0 lack it. */
   tailsKept: countSchema.optional(),
   outcome: z.enum(['running', 'completed', 'superseded', 'reinstated', ...suspicionOutcomeSchema.options]),
 });
@@ -752,45 +738,33 @@ export const STATE_FIELDS = {
   /** The id of each node's data directory. A node that has never joined has no entry. */
   joined: pairs(nodeNameSchema, recordIdSchema),
   groups: valuesBy(brokerGroupSchema, ({ key }) => key, { reservedBytes: LIMITS.groupReservedBytes }),
-  releases: fromLevel(
-    AS_FOUND_LEVEL,
-    valuesBy(releaseSchema, ({ group }) => group.key),
-  ),
+  releases: valuesBy(releaseSchema, ({ group }) => group.key),
   /** Key: `cluster/topic`. */
   topics: valuesBy(topicSchema, clusterKey),
   /** Key: `cluster/consumerGroup`. */
   consumerGroups: valuesBy(consumerGroupSchema, clusterKey),
   /** Whether consumer groups have to be declared before they read. */
-  refusesUndeclared: fromLevel(CONSUMERS_LEVEL, single(z.boolean(), false)),
+  refusesUndeclared: single(z.boolean(), false),
   /** Key: `cluster/application`. */
-  applications: fromLevel(GOVERNANCE_LEVEL, valuesBy(applicationSchema, clusterKey)),
+  applications: valuesBy(applicationSchema, clusterKey),
   /** The topics that have lost their application. Key: `cluster/topic`. */
-  orphanedTopics: fromLevel(ORPHANS_LEVEL, valuesBy(orphanSchema, orphanKey)),
+  orphanedTopics: valuesBy(orphanSchema, orphanKey),
   /** Whether new topics and consumer groups can only be made by applying an application. */
-  requiresApplication: fromLevel(GOVERNANCE_LEVEL, single(z.boolean(), false)),
+  requiresApplication: single(z.boolean(), false),
   /** Whether an owner's new topic needs an operator's approval. */
-  requiresApproval: fromLevel(GRANTS_LEVEL, single(z.boolean(), false)),
+  requiresApproval: single(z.boolean(), false),
   /** Whether an application needs a grant to use another one's topic. */
-  enforcesGrants: fromLevel(GRANTS_LEVEL, single(z.boolean(), false)),
+  enforcesGrants: single(z.boolean(), false),
   /** The latest request of each application. Key: `cluster/application`. */
-  requests: fromLevel(GRANTS_LEVEL, valuesBy(requestSchema, clusterKey)),
+  requests: valuesBy(requestSchema, clusterKey),
   ...NOTIFICATION_FIELDS,
-  serviceHosts: fromLevel(
-    GOVERNANCE_LEVEL,
-    valuesBy(serviceHostSchema, ({ address }) => address),
-  ),
-  externalClusters: fromLevel(
-    GOVERNANCE_LEVEL,
-    valuesBy(externalClusterSchema, ({ key }) => key),
-  ),
-  lanes: fromLevel(
-    GOVERNANCE_LEVEL,
-    valuesBy(laneRecordSchema, ({ group }) => group),
-  ),
+  serviceHosts: valuesBy(serviceHostSchema, ({ address }) => address),
+  externalClusters: valuesBy(externalClusterSchema, ({ key }) => key),
+  lanes: valuesBy(laneRecordSchema, ({ group }) => group),
   /** Key: `set/consumerGroup`. */
-  settledLetters: fromLevel(
-    GOVERNANCE_LEVEL,
-    valuesBy(settledLettersSchema, ({ set, consumerGroup }): string => `${set}/${consumerGroup}`),
+  settledLetters: valuesBy(
+    settledLettersSchema,
+    ({ set, consumerGroup }): string => `${set}/${consumerGroup}`,
   ),
   stops: list(automaticStopSchema),
   /** The IDCs that are evacuated or being evacuated. */
@@ -802,16 +776,13 @@ export const STATE_FIELDS = {
   /** The IDC that evacuations took each group's master out of, until it is brought back. */
   evacuatedFrom: pairs(groupKeySchema, siteNameSchema),
   /** The IDC that each RocketMQ broker set's master was evacuated from, until it is brought back. */
-  evacuatedSets: fromLevel(ROTATIONS_LEVEL, pairs(groupKeySchema, siteNameSchema)),
+  evacuatedSets: pairs(groupKeySchema, siteNameSchema),
   /** The reports of rotations, evacuations and returns, oldest first. Only the newest may be running. */
-  reports: fromLevel(ROTATIONS_LEVEL, list(reportSchema)),
+  reports: list(reportSchema),
   /** The results of each group in the newest drill report. */
-  reportRows: fromLevel(ROTATIONS_LEVEL, valuesBy(reportRowSchema, movableKey)),
+  reportRows: valuesBy(reportRowSchema, movableKey),
   /** The schedules of rotations. */
-  schedules: fromLevel(
-    ROTATIONS_LEVEL,
-    valuesBy(scheduleSchema, ({ rule }) => rule.name),
-  ),
+  schedules: valuesBy(scheduleSchema, ({ rule }) => rule.name),
   /** The preferred IDC of masters, by group. The key TIER_RULE holds the default for all groups. */
   returnRules: pairs(z.string(), returnRuleSchema),
   /** The records of failovers, switchovers and suspicions, oldest first; bounded by LIMITS.historyRecords. */
@@ -825,16 +796,16 @@ export const STATE_FIELDS = {
    * The feature level that all members support, as last committed by `tier.raiseLevel`. Rules check it, so
    * that old logs replay identically.
    */
-  featureLevel: fromLevel(1, single(featureLevelSchema, 0)),
+  featureLevel: single(featureLevelSchema, 0),
   /**
    * After a restore from a backup, a number above every epoch that the lost installation can have used. Otherwise
    * 0.
    */
-  restoredEpoch: fromLevel(2, single(epochSchema, epoch(0))),
+  restoredEpoch: single(epochSchema, epoch(0)),
   /** The tiers that this one has replaced by a recovery or a restore (`tier/succession.ts`). */
-  predecessors: fromLevel(SUCCESSION_LEVEL, single<readonly string[]>(predecessorsSchema, [])),
+  predecessors: single<readonly string[]>(predecessorsSchema, []),
   /** The tier that has replaced this one. While it is set, no node manages a broker or names a master. */
-  successor: fromLevel(SUCCESSION_LEVEL, single(successorSchema.nullable(), null)),
+  successor: single(successorSchema.nullable(), null),
   /** Always empty. The field remains because older releases write it into snapshots. */
   behaviourFlags: behaviourFlags(),
   /** The index of the last log entry that was applied. */

@@ -91,7 +91,7 @@ export const restore = serveBody(ENDPOINTS.restore, async ({ body, by, ports }) 
         'This is not a valid step of a restore; use the `pollux tier restore` of the release that the nodes run.';
       return refused('invalidRequest', why, { field: `steps.${position}` });
     }
-    commands.push(allowingCollisions(ports.nodeApi.state(), 'by' in command ? { ...command, by } : command));
+    commands.push(allowingCollisions('by' in command ? { ...command, by } : command));
   }
   if (body.testOnly) return testServers(ports, commands);
   const results = await Promise.all(commands.map((command) => propose(ports, command)));

@@ -166,7 +166,7 @@ function read({ listener, request }: RemotingCall, { header, checksum }: Outline
   const decoded = decodeRegisterBrokerBody(request, listener.bodies.pieces(state, header.name));
   if (decoded.kind === 'damaged') return refused('invalidRequest', damageText(decoded.damage));
   const { body, skipped, parsed } = decoded.value;
-  const { leftOut, ...reported } = screenTopics(state, reportedIn(body), body.unreadable ?? []);
+  const { leftOut, ...reported } = screenTopics(reportedIn(body), body.unreadable ?? []);
   const skippedCount = sum(skipped.map(({ hashes }) => hashes.length));
   const topicCount = skippedCount + reported.topics.length + leftOut.length;
   const head = headOf(header, body.dataVersion);

@@ -3,39 +3,31 @@ import { test } from 'node:test';
 import { z } from 'zod';
 import { accepted } from '../../../src/core/primitives/refusal.ts';
 import { checkLevels, commandRule } from '../../../src/core/state/command-rule.ts';
+import { BASE_LEVEL, FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 
 const schema = z.strictObject({
   type: z.literal('topic.pause'),
   name: z.string(),
-  note: z.string().optional(),
   queues: z.array(z.strictObject({ group: z.string(), until: z.number().optional() })).optional(),
 });
 const pause = { type: 'topic.pause', name: 'orders' } as const;
 
-test('a command may be proposed from its level on', () => {
-  const { levels } = commandRule(schema, () => accepted(null), 'nothing', { command: 2 });
-  const early = checkLevels(pause, levels, 1);
+test('a new command may be proposed once the upgrade is finished', () => {
+  const { levels } = commandRule(schema, () => accepted(null), 'nothing', { command: FEATURE_LEVEL });
+  const early = checkLevels(pause, levels, BASE_LEVEL);
   assert.ok(!early.ok);
   assert.equal(early.refusal.code, 'upgradeUnfinished');
   assert.match(early.refusal.message, /does not use topic\.pause .* `pollux tier upgrade finish`/);
-  assert.ok(checkLevels(pause, levels, 2).ok);
+  assert.ok(checkLevels(pause, levels, FEATURE_LEVEL).ok);
 });
 
-test('a field that a command got later may be proposed from its own level on', () => {
-  const { levels } = commandRule(schema, () => accepted(null), 'nothing', { fields: { note: 3 } });
-  const noted = { ...pause, note: 'while the disk is replaced' };
-  const early = checkLevels(noted, levels, 2);
-  assert.ok(!early.ok);
-  assert.deepEqual([early.refusal.code, early.refusal.field], ['upgradeUnfinished', 'note']);
-  assert.ok(checkLevels(noted, levels, 3).ok);
-  assert.ok(checkLevels(pause, levels, 0).ok, 'without the field it is what it was');
-});
-
-test('so may a field of a value within a command', () => {
-  const { levels } = commandRule(schema, () => accepted(null), 'nothing', { fields: { 'queues.until': 2 } });
+test('so may a new field of a command, also within a list', () => {
+  const fields = { 'queues.until': FEATURE_LEVEL };
+  const { levels } = commandRule(schema, () => accepted(null), 'nothing', { fields });
   const former = { ...pause, queues: [{ group: 'orders-a' }] };
   const later = { ...pause, queues: [{ group: 'orders-a' }, { group: 'orders-b', until: 7 }] };
-  const early = checkLevels(later, levels, 1);
+  const early = checkLevels(later, levels, BASE_LEVEL);
   assert.deepEqual([early.ok, early.ok ? null : early.refusal.field], [false, 'queues.until']);
-  assert.ok(checkLevels(former, levels, 1).ok);
+  assert.ok(checkLevels(later, levels, FEATURE_LEVEL).ok);
+  assert.ok(checkLevels(former, levels, BASE_LEVEL).ok);
 });

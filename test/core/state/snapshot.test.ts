@@ -12,7 +12,9 @@ import { decodeCommand, encodeCommand } from '../../../src/core/state/command-co
 import { highestEpoch } from '../../../src/core/state/queries.ts';
 import { restoreSnapshot, snapshotSlices } from '../../../src/core/state/snapshot.ts';
 import type { BrokerGroup, MutableMetadata } from '../../../src/core/state/state.ts';
-import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
+import { STATE_FIELDS } from '../../../src/core/state/state.ts';
+import { fromLevel } from '../../../src/core/state/state-field.ts';
+import { BASE_LEVEL, FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { processorMs } from '../../support/processor-time.ts';
 import { applyCommand } from './apply-command.ts';
 import { assertBudgetHolds } from './budget-walk.ts';
@@ -213,6 +215,16 @@ test('a snapshot has later fields only once the tier uses them', () => {
   const raised = encodeSnapshot({ ...store, featureLevel: 1 });
   assert.deepEqual([raised[0], restoreSnapshot(raised).featureLevel], [2, 1]);
   assert.deepEqual(encodeSnapshot(restoreSnapshot(raised)), raised);
+});
+
+test('a new field is in snapshots only once the upgrade is finished', (context) => {
+  const { keyValues } = STATE_FIELDS;
+  STATE_FIELDS.keyValues = fromLevel(FEATURE_LEVEL, keyValues);
+  context.after(() => Object.assign(STATE_FIELDS, { keyValues }));
+  const { store } = currentMaster().accept({ type: 'keyValue.set', key: 'k', value: 'v' });
+  const keptAt = (featureLevel: number) =>
+    restoreSnapshot(encodeSnapshot({ ...store, featureLevel })).keyValues.size;
+  assert.deepEqual([keptAt(BASE_LEVEL), keptAt(FEATURE_LEVEL)], [0, 1]);
 });
 
 test('a snapshot of a later release is called that, and not damaged', () => {

@@ -5,17 +5,10 @@ import { APPLICATION_LIMITS, shownWebhook } from '../../primitives/applications.
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
 import type { HistoryChange, MetadataState, MutableMetadata } from '../state.ts';
-import {
-  GOVERNANCE_LEVEL,
-  GRANTS_LEVEL,
-  type Replicated,
-  TOPICS_LEVEL,
-  textSchema,
-  wallMsSchema,
-} from '../state-parts.ts';
+import { type Replicated, textSchema, wallMsSchema } from '../state-parts.ts';
 import { addChange } from '../tier/history.ts';
 import { differencesText, patched } from '../tier/patches.ts';
-import { APPLY_LEVEL, type Application, applicationSchema, namedGrantSchema } from './application.ts';
+import { type Application, applicationSchema, namedGrantSchema } from './application.ts';
 import { inheritApprovedGrants } from './approved-grants.ts';
 import { updateOrphans } from './orphan-rules.ts';
 import { ownershipOf } from './ownership.ts';
@@ -215,29 +208,11 @@ function enforceGrants(
   return accepted(null);
 }
 
-const level = { command: GOVERNANCE_LEVEL };
-
 export const APPLICATION_COMMANDS = [
   // A route contains its topic's rate limit and writers.
-  commandRule(setSchema, set, 'routes', {
-    ...level,
-    fields: {
-      'application.topics.grants': GRANTS_LEVEL,
-      'application.topics.approvedGrants': APPLY_LEVEL,
-      'application.consumerGroups.approvedGrants': APPLY_LEVEL,
-      keepApprovedGrants: APPLY_LEVEL,
-      'application.service.bounds': 10,
-      'application.writesTo': GRANTS_LEVEL,
-      'application.bounds.minMembers': TOPICS_LEVEL,
-      'application.topics.bounds.minMembers': TOPICS_LEVEL,
-      'application.consumerGroups.bounds.minMembers': TOPICS_LEVEL,
-    },
-  }),
-  commandRule(setRulesSchema, setRules, 'nothing', level),
-  commandRule(removeSchema, remove, 'routes', level),
-  commandRule(setPolicySchema, setPolicy, 'nothing', {
-    ...level,
-    fields: { requiresApproval: GRANTS_LEVEL },
-  }),
-  commandRule(enforceGrantsSchema, enforceGrants, 'routes', { command: GRANTS_LEVEL }),
+  commandRule(setSchema, set, 'routes'),
+  commandRule(setRulesSchema, setRules, 'nothing'),
+  commandRule(removeSchema, remove, 'routes'),
+  commandRule(setPolicySchema, setPolicy, 'nothing'),
+  commandRule(enforceGrantsSchema, enforceGrants, 'routes'),
 ] as const;

@@ -4,7 +4,7 @@ import { type GroupKey, groupName } from '../../primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
 import type { MetadataState, MutableMetadata } from '../state.ts';
-import { GOVERNANCE_LEVEL, type Replicated, textSchema, wallMsSchema } from '../state-parts.ts';
+import { type Replicated, textSchema, wallMsSchema } from '../state-parts.ts';
 import { addChange } from '../tier/history.ts';
 import { type LaneRecord, laneRecordSchema } from './service.ts';
 
@@ -44,4 +44,4 @@ export const checkLaneGroup = (state: MetadataState, key: GroupKey): Result<null
         field: 'group',
       });
 
-export const LANE_COMMANDS = [commandRule(setSchema, set, 'nothing', { command: GOVERNANCE_LEVEL })] as const;
+export const LANE_COMMANDS = [commandRule(setSchema, set, 'nothing')] as const;

@@ -3,13 +3,7 @@ import { z } from 'zod';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
 import type { MutableMetadata } from '../state.ts';
-import {
-  GOVERNANCE_LEVEL,
-  type Replicated,
-  recordIdSchema,
-  textSchema,
-  wallMsSchema,
-} from '../state-parts.ts';
+import { type Replicated, recordIdSchema, textSchema, wallMsSchema } from '../state-parts.ts';
 import { addChange } from '../tier/history.ts';
 import { NOTIFICATION_LIMITS, noticedAlertSchema, type Silence, silenceSchema } from './notifications.ts';
 
@@ -113,11 +107,9 @@ function delivered(store: MutableMetadata, { id, event }: Replicated<typeof deli
   return accepted(null);
 }
 
-const levels = { command: GOVERNANCE_LEVEL };
-
 export const NOTIFICATION_COMMANDS = [
-  commandRule(addSchema, add, 'nothing', levels),
-  commandRule(removeSchema, remove, 'nothing', levels),
-  commandRule(queueSchema, queue, 'nothing', levels),
-  commandRule(deliveredSchema, delivered, 'nothing', levels),
+  commandRule(addSchema, add, 'nothing'),
+  commandRule(removeSchema, remove, 'nothing'),
+  commandRule(queueSchema, queue, 'nothing'),
+  commandRule(deliveredSchema, delivered, 'nothing'),
 ] as const;

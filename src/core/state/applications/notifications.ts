@@ -1,14 +1,7 @@
 /** Silences of owners' alerts, and the record of what each application's webhook has been told. */
 import { z } from 'zod';
-import { fromLevel, valuesBy } from '../state-field.ts';
-import {
-  countSchema,
-  GOVERNANCE_LEVEL,
-  type Replicated,
-  recordIdSchema,
-  textSchema,
-  wallMsSchema,
-} from '../state-parts.ts';
+import { valuesBy } from '../state-field.ts';
+import { countSchema, type Replicated, recordIdSchema, textSchema, wallMsSchema } from '../state-parts.ts';
 
 export const NOTIFICATION_LIMITS = {
   silences: 2_000,
@@ -70,12 +63,6 @@ export const noticeSchema = noticedAlertSchema.extend({
 export type Notice = Replicated<typeof noticeSchema>;
 
 export const NOTIFICATION_FIELDS = {
-  silences: fromLevel(
-    GOVERNANCE_LEVEL,
-    valuesBy(silenceSchema, ({ id }) => id),
-  ),
-  notices: fromLevel(
-    GOVERNANCE_LEVEL,
-    valuesBy(noticeSchema, ({ id }) => id),
-  ),
+  silences: valuesBy(silenceSchema, ({ id }) => id),
+  notices: valuesBy(noticeSchema, ({ id }) => id),
 };

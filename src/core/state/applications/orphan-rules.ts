@@ -7,12 +7,13 @@ import { z } from 'zod';
 import { APPLICATION_LIMITS } from '../../primitives/applications.ts';
 import { accepted, type Result } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
+import { openedOrphanedTopics } from '../earlier/rules.ts';
 import { isBehindProxies } from '../rocketmq/topic-queries.ts';
 import type { MetadataState, MutableMetadata } from '../state.ts';
 import type { Replicated } from '../state-parts.ts';
 import type { Application } from './application.ts';
 import { effectiveGrants } from './approved-grants.ts';
-import { ORPHANS_LEVEL, type Orphan, orphanKey, orphanSchema } from './orphan.ts';
+import { type Orphan, orphanKey, orphanSchema } from './orphan.ts';
 import { disown } from './ownership.ts';
 
 const isOnRocketmq = (state: MetadataState, name: string): boolean =>
@@ -34,7 +35,7 @@ export function updateOrphans(
   before: Application | undefined,
   after: Application | undefined,
 ): void {
-  if (store.featureLevel < ORPHANS_LEVEL) return;
+  if (openedOrphanedTopics(store)) return;
   const owned = new Set(after?.topics.map(({ name }) => orphanKey({ cluster: after.cluster, name })));
   for (const orphan of before === undefined ? [] : orphansOf(before)) {
     const key = orphanKey(orphan);
@@ -67,7 +68,7 @@ export function disownTopic(
   isHome: (cluster: string) => boolean,
 ): void {
   const isMeant = (cluster: string, topic: string): boolean => topic === name && isHome(cluster);
-  if (store.featureLevel >= ORPHANS_LEVEL) {
+  if (!openedOrphanedTopics(store)) {
     forgetDeletedTopics(store);
     const owners = [...store.applications.values()].filter(({ topics }) =>
       topics.some((one) => one.name === name),
@@ -91,6 +92,4 @@ function restore(store: MutableMetadata, { orphan }: Replicated<typeof restoreSc
   return accepted(null);
 }
 
-export const ORPHAN_COMMANDS = [
-  commandRule(restoreSchema, restore, 'routes', { command: ORPHANS_LEVEL }),
-] as const;
+export const ORPHAN_COMMANDS = [commandRule(restoreSchema, restore, 'routes')] as const;

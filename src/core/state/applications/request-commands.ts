@@ -8,12 +8,14 @@ import { APPLICATION_LIMITS, consentText } from '../../primitives/applications.t
 import { groupBy, sortedBy } from '../../primitives/lists.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
+import { addListedGrants } from '../earlier/listed-grants.ts';
+import { listedApprovedGrants } from '../earlier/rules.ts';
 import type { MetadataState, MutableMetadata } from '../state.ts';
-import { GRANTS_LEVEL, type Replicated, recordIdSchema, textSchema } from '../state-parts.ts';
+import { type Replicated, recordIdSchema, textSchema } from '../state-parts.ts';
 import { addChange } from '../tier/history.ts';
 import { isTokenValid, presentedTokenSchema, TOKEN_REVOKED } from '../tier/tokens.ts';
-import { APPLY_LEVEL, type Application, applicationKey } from './application.ts';
-import { approvedGrantsOf, withApprovedGrants, withGrantee } from './approved-grants.ts';
+import { type Application, applicationKey } from './application.ts';
+import { approvedGrantsOf, withApprovedGrants } from './approved-grants.ts';
 import { type ApplyRequest, decisionSchema, isOpen, requestSchema } from './request.ts';
 
 const { openRequests, endedRequests, requestCharacters, approvedGrantsPerApplication } = APPLICATION_LIMITS;
@@ -91,20 +93,8 @@ function add(store: MutableMetadata, { request, caller }: Replicated<typeof addS
   return accepted(null);
 }
 
-/** Below the feature level {@link APPLY_LEVEL}, an approved grant is stored as if the owner's file listed it. */
-function addListedGrants({ applications }: MutableMetadata, request: ApplyRequest): void {
-  for (const { kind, name, approver } of request.consents) {
-    const owner = applications.get(approver ?? '');
-    if (owner === undefined || (kind !== 'read' && kind !== 'write')) continue;
-    const topics = owner.topics.map((topic) =>
-      topic.name === name ? { ...topic, grants: withGrantee(topic.grants, kind, request.name) } : topic,
-    );
-    applications.set(applicationKey(owner), { ...owner, topics });
-  }
-}
-
 function addGrants(store: MutableMetadata, request: ApplyRequest): Result<null> {
-  if (store.featureLevel < APPLY_LEVEL) {
+  if (listedApprovedGrants(store)) {
     addListedGrants(store, request);
     return accepted(null);
   }
@@ -172,9 +162,7 @@ function decide(
   return accepted(null);
 }
 
-const levels = { command: GRANTS_LEVEL, fields: { caller: APPLY_LEVEL } };
-
 export const REQUEST_COMMANDS = [
-  commandRule(addSchema, add, 'nothing', levels),
-  commandRule(decideSchema, decide, 'routes', levels),
+  commandRule(addSchema, add, 'nothing'),
+  commandRule(decideSchema, decide, 'routes'),
 ] as const;

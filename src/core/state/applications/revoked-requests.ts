@@ -2,9 +2,10 @@
  * Cancels a token's requests and approvals when the token is revoked or rotated. The token may have leaked, so nothing
  * that is still pending may rely on it.
  */
+
+import { keptRequestsOfRevokedTokens } from '../earlier/rules.ts';
 import type { HistoryChange, MetadataState, MutableMetadata } from '../state.ts';
 import { addChange } from '../tier/history.ts';
-import { APPLY_LEVEL } from './application.ts';
 import { type ApplyRequest, isOpen } from './request.ts';
 
 /**
@@ -19,7 +20,7 @@ const isByToken = (author: string | undefined, token: string): boolean =>
  * requests.
  */
 export function endRequestsOf(store: MutableMetadata, token: string, by: string, wallMs: number): void {
-  if (store.featureLevel < APPLY_LEVEL) return;
+  if (keptRequestsOfRevokedTokens(store)) return;
   const record = (detail: string): void =>
     addChange(store, { scope: { kind: 'all' }, change: 'requestDecided', by, detail, wallMs });
   const reason = `the token ${token} was revoked or rotated`;

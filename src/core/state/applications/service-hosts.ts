@@ -7,7 +7,7 @@ import { APPLICATION_LIMITS } from '../../primitives/applications.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
 import type { MutableMetadata } from '../state.ts';
-import { GOVERNANCE_LEVEL, type Replicated } from '../state-parts.ts';
+import type { Replicated } from '../state-parts.ts';
 import { serviceHostSchema } from './service.ts';
 
 /** An address belongs to the process that has announced it last. */
@@ -40,6 +40,6 @@ function remove(
 }
 
 export const SERVICE_HOST_COMMANDS = [
-  commandRule(addSchema, add, 'nothing', { command: GOVERNANCE_LEVEL }),
-  commandRule(removeSchema, remove, 'nothing', { command: GOVERNANCE_LEVEL }),
+  commandRule(addSchema, add, 'nothing'),
+  commandRule(removeSchema, remove, 'nothing'),
 ] as const;

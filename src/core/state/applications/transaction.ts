@@ -7,14 +7,12 @@ import { z } from 'zod';
 import { must } from '../../primitives/assert.ts';
 import { accepted, type Result } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
-import type { Change } from '../journal.ts';
 import { BROKER_SET_COMMANDS } from '../rocketmq/broker-set-command.ts';
 import type { MutableMetadata } from '../state.ts';
 import type { Replicated } from '../state-parts.ts';
 import { CONSUMER_GROUP_COMMANDS } from '../tier/consumer-groups.ts';
 import { QUEUE_CHANGE_COMMANDS } from '../tier/topic-changes.ts';
 import { TOPIC_COMMANDS } from '../tier/topics.ts';
-import { APPLY_LEVEL } from './application.ts';
 import { APPLICATION_COMMANDS } from './commands.ts';
 import { REQUEST_COMMANDS } from './request-commands.ts';
 
@@ -93,19 +91,4 @@ function transact(store: MutableMetadata, { commands }: Replicated<typeof transa
   return accepted(null);
 }
 
-const FULL_ROLLBACK_LEVEL = 10;
-
-/**
- * Whether a refused transaction's change is rolled back. Nodes of 0.4.0 restore assigned fields, such as the history,
- * but keep the changes to the keys of maps. Below {@link FULL_ROLLBACK_LEVEL} this release has to do the same, or it
- * would diverge from those nodes, and replay their logs to another state.
- */
-export const isRolledBack = ({ kind }: Change, featureLevel: number): boolean =>
-  featureLevel >= FULL_ROLLBACK_LEVEL || kind === 'field';
-
-export const TRANSACTION_COMMANDS = [
-  commandRule(transactionSchema, transact, 'routes', {
-    command: APPLY_LEVEL,
-    fields: { allowsCollisions: BROKER_NAMES_LEVEL },
-  }),
-] as const;
+export const TRANSACTION_COMMANDS = [commandRule(transactionSchema, transact, 'routes')] as const;

@@ -4,8 +4,9 @@ import { KINDS } from '../../primitives/broker-kinds.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../../primitives/steps.ts';
 import { applicationKey } from '../applications/application.ts';
-import { BROKER_NAMES_LEVEL, isApplyCommand } from '../applications/transaction.ts';
+import { isApplyCommand } from '../applications/transaction.ts';
 import type { Command } from '../command.ts';
+import { allowedNameCollisions } from '../earlier/rules.ts';
 import type { MetadataState } from '../state.ts';
 import { Declarations, type DeclaredOccupant, type Namespace, namespacesOf } from './declarations.ts';
 import { isSameOccupant, NAMING, namesOf, possibleOccupantsOf } from './occupants.ts';
@@ -131,14 +132,12 @@ export function checkBrokerNames(
 export function checkCommittedNames(state: MetadataState, command: Command): Result<null> {
   const isChecked =
     command.type === 'application.transaction' ? !command.allowsCollisions : isApplyCommand(command);
-  return isChecked && state.featureLevel >= BROKER_NAMES_LEVEL
-    ? checkBrokerNames(state, [command])
-    : accepted(null);
+  return isChecked && !allowedNameCollisions(state) ? checkBrokerNames(state, [command]) : accepted(null);
 }
 
 /** Exempts a step of a restore from the rule. */
-export const allowingCollisions = ({ featureLevel }: MetadataState, command: Command): Command =>
-  featureLevel >= BROKER_NAMES_LEVEL && isApplyCommand(command)
+export const allowingCollisions = (command: Command): Command =>
+  isApplyCommand(command)
     ? { type: 'application.transaction', commands: [command], allowsCollisions: true }
     : command;
 

@@ -11,7 +11,7 @@ import {
 } from '../state.ts';
 import { detailSchema, groupKeySchema, type Replicated, textSchema, wallMsSchema } from '../state-parts.ts';
 import { addChange } from '../tier/history.ts';
-import { ACCESS_LEVEL, accessAfter, groupAccessSchema } from './access-state.ts';
+import { accessAfter, groupAccessSchema } from './access-state.ts';
 import { checkDistinct, checkNotTaken } from './declare.ts';
 import { requireEpoch, requireGroup } from './group-changes.ts';
 
@@ -76,6 +76,6 @@ function noteFenceLifted(store: MutableMetadata, { key, by, detail, wallMs }: Fe
 }
 
 export const ACCESS_COMMANDS = [
-  groupCommandRule(setAccessSchema, setAccess, 'routes', { command: ACCESS_LEVEL }),
-  commandRule(fenceLiftedSchema, noteFenceLifted, 'nothing', { command: ACCESS_LEVEL }),
+  groupCommandRule(setAccessSchema, setAccess, 'routes'),
+  commandRule(fenceLiftedSchema, noteFenceLifted, 'nothing'),
 ] as const;

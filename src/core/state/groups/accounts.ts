@@ -10,6 +10,7 @@ import { z } from 'zod';
 import type { ReplicaId } from '../../primitives/identifiers.ts';
 import { accepted, type Result } from '../../primitives/refusal.ts';
 import { groupCommandRule } from '../command-rule.ts';
+import { sharedAccounts } from '../earlier/rules.ts';
 import { findReplica, isAwaySinceRestore, isBeingRestored } from '../queries.ts';
 import {
   accountsVersionSchema,
@@ -22,8 +23,8 @@ import { groupKeySchema, type Replicated, replicaIdSchema } from '../state-parts
 import { findRecord } from '../tier/history.ts';
 import { rankOf } from '../tier/succession.ts';
 import { predecessorsSchema, tierRankSchema } from '../tier/succession-state.ts';
-import { ACCESS_LEVEL, type GroupAccess } from './access-state.ts';
-import { AS_FOUND_LEVEL, type UsersIn } from './as-found.ts';
+import type { GroupAccess } from './access-state.ts';
+import type { UsersIn } from './as-found.ts';
 import { refuseUnknownReplica, requireGroup } from './group-changes.ts';
 import { usersInOf } from './releases.ts';
 import { currentIpOf } from './resolved-addresses.ts';
@@ -32,15 +33,8 @@ import type { UserRecord } from './user-record.ts';
 export type AccountsVersion = Replicated<typeof accountsVersionSchema>;
 export const SHARED_ACCOUNTS = 1;
 export const OWN_ACCOUNTS = 2;
-const OWN_ACCOUNTS_LEVEL = 2;
 /** From this feature level on, each server stores an identity that proves which tier and group manage it. */
 export const IDENTITY_LEVEL = 3;
-
-/**
- * From this feature level on, pollux creates a marker ACL user on a server whose `maxclients` it has raised. Older
- * nodes would mistake that user for one of the operator's.
- */
-const ROOM_MARK_LEVEL = 4;
 
 /**
  * For this long after `group add`, the adoption may use the operator's login. The `group add` command waits half as
@@ -83,35 +77,34 @@ export type ServerAccounts = {
   readonly fileVersion: AccountsVersion;
   /** The operator's ACL users, as recorded for the server's group. */
   readonly users?: UserRecord | undefined;
-  /** Where the operator's users are declared. It is left out until the tier's upgrade is finished. */
+  /** Where the operator's users are declared. Left out for a server that pollux does not manage. */
   readonly usersIn?: UsersIn | 'unknown' | undefined;
   /** The time until which the operator's own login may be sent to the server. Null outside of an adoption. */
   readonly requestedUntilWallMs: number | null;
   /** The servers that this server may replicate from. It uses a different password at each. */
   readonly upstreams: readonly Upstream[];
-  /** Whether a raised `maxclients` is recorded by a marker ACL user. Left out below {@link ROOM_MARK_LEVEL}. */
+  /** Tells a node of 0.6.0 that carries out the action to record a raised `maxclients` by a marker ACL user. */
   readonly marksRoom?: boolean | undefined;
-  /** The pollux tier that controls the server. Left out below {@link IDENTITY_LEVEL}. */
+  /** The pollux tier that controls the server. Left out until the tier is founded. */
   readonly tier?: ControllingTier | undefined;
   /** The group's own login and TLS settings. */
   readonly access?: GroupAccess | undefined;
-  /** Whether pollux may create an administrator. Nodes below `ACCESS_LEVEL` would take it for an operator's user. */
+  /** Tells a node of 0.6.0 that carries out the action that it may create an administrator. */
   readonly keepsAdministrator?: boolean | undefined;
 };
 
-export const accountsVersionOf = ({ featureLevel }: Pick<MetadataState, 'featureLevel'>): AccountsVersion =>
-  featureLevel >= OWN_ACCOUNTS_LEVEL ? OWN_ACCOUNTS : SHARED_ACCOUNTS;
+export const accountsVersionOf = (state: Pick<MetadataState, 'featureLevel'>): AccountsVersion =>
+  sharedAccounts(state) ? SHARED_ACCOUNTS : OWN_ACCOUNTS;
 
 export const fileVersionOf = (replica: Replica): AccountsVersion =>
   replica.accountsVersion ?? SHARED_ACCOUNTS;
 
 /** The state of a server at the start of its adoption, which writes the current version of accounts to its file. */
 export function beingAdopted(state: MetadataState, replica: Omit<Replica, 'incarnation'>): Replica {
-  const accountsVersion = accountsVersionOf(state);
   return {
     ...replica,
     incarnation: null,
-    ...(accountsVersion === SHARED_ACCOUNTS ? {} : { accountsVersion }),
+    ...(sharedAccounts(state) ? {} : { accountsVersion: OWN_ACCOUNTS }),
   };
 }
 
@@ -134,7 +127,7 @@ function tierOf(
   replica: Replica | null,
 ): Pick<ServerAccounts, 'tier'> {
   const rank = rankOf(state);
-  if (state.featureLevel < IDENTITY_LEVEL || rank === null) return {};
+  if (rank === null) return {};
   const { id } = rank;
   if (group?.restored === undefined || replica === null)
     return { tier: { id, claim: group !== null && isBeingAdopted(group) ? 'adoption' : null } };
@@ -146,27 +139,26 @@ function tierOf(
 
 /** The data that a driver needs to log in at a server. `group` is null for a server that is not declared. */
 export function accountsOf(state: MetadataState, group: BrokerGroup | null, id: ReplicaId): ServerAccounts {
-  const version = accountsVersionOf(state);
   const replica = group === null || group.watchOnly ? null : findReplica(group, id);
   const logins = {
     ...(group?.access && { access: group.access }),
-    ...(state.featureLevel >= ACCESS_LEVEL && { keepsAdministrator: true }),
+    keepsAdministrator: true,
   };
   if (group === null || replica === null)
     return {
-      version,
-      fileVersion: version,
+      version: OWN_ACCOUNTS,
+      fileVersion: OWN_ACCOUNTS,
       requestedUntilWallMs: null,
       upstreams: [],
       ...tierOf(state, null, null),
       ...logins,
     };
   return {
-    version,
+    version: OWN_ACCOUNTS,
     fileVersion: fileVersionOf(replica),
     ...(group.users === undefined ? {} : { users: group.users }),
-    ...(state.featureLevel < AS_FOUND_LEVEL ? {} : { usersIn: usersInOf(group, id) }),
-    ...(state.featureLevel < ROOM_MARK_LEVEL ? {} : { marksRoom: true }),
+    usersIn: usersInOf(group, id),
+    marksRoom: true,
     requestedUntilWallMs: requestedUntil(state, group),
     upstreams: group.replicas.map(asUpstream),
     ...tierOf(state, group, replica),
@@ -178,7 +170,7 @@ export function accountsOf(state: MetadataState, group: BrokerGroup | null, id: 
 export const withOlderFiles = (state: MetadataState, group: BrokerGroup): readonly Replica[] =>
   group.kind !== 'redis' || group.watchOnly
     ? []
-    : group.replicas.filter((replica) => fileVersionOf(replica) < accountsVersionOf(state));
+    : group.replicas.filter((replica) => fileVersionOf(replica) < OWN_ACCOUNTS);
 
 /** Records that a server's configuration file now has this version of accounts. Accepted even during a failover. */
 const noteAccountsSchema = z.strictObject({
@@ -202,6 +194,4 @@ function noteAccounts(store: MutableMetadata, command: Replicated<typeof noteAcc
   return accepted(null);
 }
 
-export const ACCOUNTS_COMMANDS = [
-  groupCommandRule(noteAccountsSchema, noteAccounts, 'nothing', { command: OWN_ACCOUNTS_LEVEL }),
-] as const;
+export const ACCOUNTS_COMMANDS = [groupCommandRule(noteAccountsSchema, noteAccounts, 'nothing')] as const;

@@ -36,16 +36,13 @@ import {
   wallMsSchema,
 } from '../state-parts.ts';
 import { addChange, addRecord, changeRecord, findRecord, historyStep } from '../tier/history.ts';
-import { SUCCESSION_LEVEL } from '../tier/succession-state.ts';
-import { ACCESS_LEVEL } from './access-state.ts';
 import { beingAdopted } from './accounts.ts';
-import { AS_FOUND_LEVEL, asFoundShape } from './as-found.ts';
-import { checkMasterName, FROM_SENTINELS_LEVEL, takeoverTermsSchema } from './from-sentinels.ts';
+import { asFoundShape } from './as-found.ts';
+import { checkMasterName, takeoverTermsSchema } from './from-sentinels.ts';
 import { refuseUnknownReplica, requireGroup } from './group-changes.ts';
 import { beginRelease, recordsAtAdoption } from './releases.ts';
-import { RESTARTS_LEVEL } from './restart-state.ts';
-import { BUSY_TIMEOUT_LEVEL, changeText, groupChangeShape, settingsAfter } from './settings.ts';
-import { USERS_LEVEL, userRecordSchema } from './user-record.ts';
+import { changeText, groupChangeShape, settingsAfter } from './settings.ts';
+import { userRecordSchema } from './user-record.ts';
 
 /**
  * Declares a broker group. It starts in the phase `fencing` for its first epoch (the adoption), with a
@@ -315,9 +312,6 @@ export function groupRemove(store: MutableMetadata, { key, releasedWallMs }: Gro
   return accepted(null);
 }
 
-/** The feature level from which a group's owner and labels can change. */
-const RELABEL_LEVEL = 9;
-
 /**
  * Changes a group's settings, owner or labels. A new policy takes effect only when the leader commits a sync set for that policy.
  * Detection time and cool-down apply from this commit on, even to a running cool-down.
@@ -434,35 +428,8 @@ export function groupTake(store: MutableMetadata, command: GroupTake): Result<nu
 }
 
 export const DECLARATION_COMMANDS = [
-  groupCommandRule(groupAddSchema, groupAdd, 'phase', {
-    fields: {
-      restored: 2,
-      'restored.master': SUCCESSION_LEVEL,
-      'restored.retained': RESTARTS_LEVEL,
-      usersIn: AS_FOUND_LEVEL,
-      patienceMs: BUSY_TIMEOUT_LEVEL,
-      users: USERS_LEVEL,
-      asFound: AS_FOUND_LEVEL,
-      includes: AS_FOUND_LEVEL,
-      fromSentinels: FROM_SENTINELS_LEVEL,
-      access: ACCESS_LEVEL,
-    },
-  }),
-  groupCommandRule(groupRemoveSchema, groupRemove, 'routes', { fields: { releasedWallMs: AS_FOUND_LEVEL } }),
-  groupCommandRule(groupSetSchema, groupSet, 'routes', {
-    fields: {
-      usersIn: AS_FOUND_LEVEL,
-      patienceMs: BUSY_TIMEOUT_LEVEL,
-      owner: RELABEL_LEVEL,
-      labels: RELABEL_LEVEL,
-    },
-  }),
-  groupCommandRule(groupTakeSchema, groupTake, 'phase', {
-    fields: {
-      users: USERS_LEVEL,
-      asFound: AS_FOUND_LEVEL,
-      terms: FROM_SENTINELS_LEVEL,
-      'terms.access': ACCESS_LEVEL,
-    },
-  }),
+  groupCommandRule(groupAddSchema, groupAdd, 'phase'),
+  groupCommandRule(groupRemoveSchema, groupRemove, 'routes'),
+  groupCommandRule(groupSetSchema, groupSet, 'routes'),
+  groupCommandRule(groupTakeSchema, groupTake, 'phase'),
 ] as const;

@@ -9,6 +9,7 @@ import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { PROOF_NOTES } from '../../primitives/stored-details.ts';
 import { groupCommandRule } from '../command-rule.ts';
+import { omittedRestoreCut } from '../earlier/rules.ts';
 import { activeSyncSet, findReplica, highestEpoch, isAutomaticStopped, isBeingRestored } from '../queries.ts';
 import { reportMaster } from '../rotations/reports.ts';
 import {
@@ -65,7 +66,7 @@ import {
   rulesThatStay,
   withIncarnations,
 } from './group-changes.ts';
-import { checkpointSchema, RESTARTS_LEVEL, RESTORE_CUT_LEVEL, replicaListSchema } from './restart-state.ts';
+import { checkpointSchema, replicaListSchema } from './restart-state.ts';
 import { withRetained } from './restarts.ts';
 
 type Promoting = Extract<GroupPhase, { kind: 'promoting' }>;
@@ -491,7 +492,7 @@ function groupActivate(store: MutableMetadata, command: GroupActivate): Result<n
     return refuseStale(group, `phase ${phase.kind}`, `promoting for epoch ${command.epoch}`);
   }
   const { epoch, reason, candidate, incarnation, cut, cutLineage, recordId } = phase;
-  const endsRestore = isBeingRestored(group) && store.featureLevel >= RESTORE_CUT_LEVEL;
+  const endsRestore = isBeingRestored(group) && !omittedRestoreCut(store);
   const floorSinks = cut < group.floor;
   const epochRecord: EpochRecord = { epoch, master: candidate, incarnation, lineage: command.lineage, cut };
   store.groups.set(group.key, {
@@ -524,8 +525,6 @@ function groupActivate(store: MutableMetadata, command: GroupActivate): Result<n
 
 export const FAILOVER_COMMANDS = [
   groupCommandRule(groupFenceSchema, groupFence, 'phase'),
-  groupCommandRule(groupPromoteSchema, groupPromote, 'phase', {
-    fields: { restarted: RESTARTS_LEVEL, checkpoint: RESTARTS_LEVEL, retained: RESTARTS_LEVEL },
-  }),
+  groupCommandRule(groupPromoteSchema, groupPromote, 'phase'),
   groupCommandRule(groupActivateSchema, groupActivate, 'phase'),
 ] as const;

@@ -42,6 +42,4 @@ function noteLostUsers(
   return accepted(null);
 }
 
-export const NOTE_LOST_USERS = groupCommandRule(noteLostUsersSchema, noteLostUsers, 'nothing', {
-  command: LOST_USERS_LEVEL,
-});
+export const NOTE_LOST_USERS = groupCommandRule(noteLostUsersSchema, noteLostUsers, 'nothing');

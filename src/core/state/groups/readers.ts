@@ -150,7 +150,7 @@ function noteOrigin(store: MutableMetadata, command: Replicated<typeof noteOrigi
 }
 
 export const READER_COMMANDS = [
-  groupCommandRule(readerSetSchema, setReader, 'nothing', { command: READERS_LEVEL }),
-  groupCommandRule(readerRemoveSchema, removeReader, 'nothing', { command: READERS_LEVEL }),
-  groupCommandRule(noteOriginSchema, noteOrigin, 'nothing', { command: READERS_LEVEL }),
+  groupCommandRule(readerSetSchema, setReader, 'nothing'),
+  groupCommandRule(readerRemoveSchema, removeReader, 'nothing'),
+  groupCommandRule(noteOriginSchema, noteOrigin, 'nothing'),
 ] as const;

@@ -156,23 +156,19 @@ const retrySchema = z.strictObject({
 
 const forgetSchema = z.strictObject({ type: z.literal('release.forget'), key: groupKeySchema });
 
-const LEVELS = { command: AS_FOUND_LEVEL };
-
 export const RELEASE_COMMANDS = [
-  groupCommandRule(noteIncludesSchema, noteIncludes, 'nothing', LEVELS),
+  groupCommandRule(noteIncludesSchema, noteIncludes, 'nothing'),
   commandRule(
     noteLoginsSchema,
     (store, { key, logins }) => changeRelease(store, key, (release) => ({ ...release, logins })),
     'nothing',
-    LEVELS,
   ),
-  commandRule(noteServerSchema, noteServer, 'nothing', LEVELS),
+  commandRule(noteServerSchema, noteServer, 'nothing'),
   commandRule(
     retrySchema,
     (store, { key, wallMs }) =>
       changeRelease(store, key, (release) => ({ ...release, requestedWallMs: wallMs })),
     'nothing',
-    LEVELS,
   ),
-  commandRule(forgetSchema, (store, { key }) => changeRelease(store, key, () => null), 'nothing', LEVELS),
+  commandRule(forgetSchema, (store, { key }) => changeRelease(store, key, () => null), 'nothing'),
 ] as const;

@@ -57,6 +57,4 @@ function noteAddresses(
   return accepted(null);
 }
 
-export const NOTE_ADDRESSES = groupCommandRule(noteAddressesSchema, noteAddresses, 'nothing', {
-  command: RESOLVED_ADDRESSES_LEVEL,
-});
+export const NOTE_ADDRESSES = groupCommandRule(noteAddressesSchema, noteAddresses, 'nothing');

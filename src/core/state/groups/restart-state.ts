@@ -65,9 +65,6 @@ export const retainedSchema = z.strictObject({
 });
 export type RetainedReplicas = Replicated<typeof retainedSchema>;
 
-/** The feature level that adds the group field `restoreCut`. */
-export const RESTORE_CUT_LEVEL = 11;
-
 /**
  * The replication id and offset at which the first master of a restored group took over, in `epoch`. Unlike `retained`,
  * it outlasts later promotions and resyncs, because the servers of the replaced tier may return at any time.

@@ -18,7 +18,7 @@ import {
 } from '../state-parts.ts';
 import { addChange } from '../tier/history.ts';
 import { refuseStale, refuseUnknownReplica, requireGroup } from './group-changes.ts';
-import { checkpointSchema, RESTARTS_LEVEL, type RetainedReplicas } from './restart-state.ts';
+import { checkpointSchema, type RetainedReplicas } from './restart-state.ts';
 
 /**
  * The servers that are kept out of replication because they may hold writes that the master lacks. For a restored
@@ -101,6 +101,6 @@ function releaseReplica(
 }
 
 export const RESTART_COMMANDS = [
-  groupCommandRule(noteCheckpointSchema, noteCheckpoint, 'nothing', { command: RESTARTS_LEVEL }),
-  groupCommandRule(releaseReplicaSchema, releaseReplica, 'nothing', { command: RESTARTS_LEVEL }),
+  groupCommandRule(noteCheckpointSchema, noteCheckpoint, 'nothing'),
+  groupCommandRule(releaseReplicaSchema, releaseReplica, 'nothing'),
 ] as const;

@@ -30,7 +30,6 @@ import {
   wallMsSchema,
 } from '../state-parts.ts';
 import { addChange } from '../tier/history.ts';
-import { ACCESS_LEVEL } from './access-state.ts';
 import { beingAdopted } from './accounts.ts';
 import { checkNotTaken, checkSites } from './declare.ts';
 import {
@@ -43,7 +42,7 @@ import {
 import { releaseOrder } from './release-plan.ts';
 import { asFoundOf, isSameServer } from './releases.ts';
 import { retainedOf } from './restarts.ts';
-import { preparationSchema, SERVER_CHANGES_LEVEL } from './server-change-state.ts';
+import { preparationSchema } from './server-change-state.ts';
 
 const authorShape = { key: groupKeySchema, by: textSchema, wallMs: wallMsSchema };
 
@@ -321,27 +320,22 @@ function change(
 const addText = ({ server, preparation: { replaces } }: ReplicaAdd): string =>
   `add ${server.id} (${server.endpoints.client})${replaces === null ? '' : ` in place of ${replaces}`}`;
 
-const LEVELS = { command: SERVER_CHANGES_LEVEL };
-
 export const SERVER_CHANGE_COMMANDS = [
   groupCommandRule(
     addSchema,
     (store, add) => change(store, add, addText(add), (group) => afterAdd(store, group, add)),
     'nothing',
-    { ...LEVELS, fields: { 'preparation.login': ACCESS_LEVEL } },
   ),
   groupCommandRule(
     orderSchema,
     (store, order) =>
       change(store, order, `${order.order} ${order.replica}`, (group) => afterOrder(group, order)),
     'nothing',
-    LEVELS,
   ),
   groupCommandRule(
     noteSchema,
     (store, note) =>
       change(store, note, `${note.replica} ${note.detail}`, (group) => afterNote(store, group, note)),
     'routes',
-    LEVELS,
   ),
 ] as const;

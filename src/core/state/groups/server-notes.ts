@@ -19,7 +19,6 @@ import { addChange } from '../tier/history.ts';
 import { requireGroup } from './group-changes.ts';
 import {
   memoryLimitSchema,
-  SERVER_NOTES_LEVEL,
   type SettingValues,
   serverNotesSchema,
   settingValuesSchema,
@@ -118,10 +117,8 @@ function noteAligned(store: MutableMetadata, command: Replicated<typeof noteAlig
   return accepted(null);
 }
 
-const levels = { command: SERVER_NOTES_LEVEL };
-
 export const SERVER_NOTES_COMMANDS = [
-  groupCommandRule(noteServersSchema, noteServers, 'routes', levels),
-  groupCommandRule(alignSchema, align, 'nothing', levels),
-  groupCommandRule(noteAlignedSchema, noteAligned, 'nothing', levels),
+  groupCommandRule(noteServersSchema, noteServers, 'routes'),
+  groupCommandRule(alignSchema, align, 'nothing'),
+  groupCommandRule(noteAlignedSchema, noteAligned, 'nothing'),
 ] as const;

@@ -5,6 +5,7 @@ import type { SiteName } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { groupCommandRule } from '../command-rule.ts';
+import { leftSlavesUndrained } from '../earlier/rules.ts';
 import { activeSyncSet } from '../queries.ts';
 import {
   type BrokerGroup,
@@ -41,7 +42,6 @@ import {
   rulesThatStay,
   withIncarnations,
 } from './group-changes.ts';
-import { SERVER_CHANGES_LEVEL } from './server-change-state.ts';
 
 /**
  * Adds a sync set to the active epoch. It is in force before any write is acknowledged under it.
@@ -222,7 +222,7 @@ function groupMarkLeaving(
 
 /** Marks all servers of an IDC as drained (out of the sync sets) after an evacuation, or clears that on reopening. */
 export function setSlavesDrained(store: MutableMetadata, idc: SiteName, isDrained: boolean): void {
-  if (store.featureLevel < SERVER_CHANGES_LEVEL) return;
+  if (leftSlavesUndrained(store)) return;
   const changes = ({ site, drainedBy }: Replica): boolean =>
     site === idc && drainedBy === (isDrained ? undefined : 'evacuation');
   const changed = ({ drainedBy: _before, ...replica }: Replica): Replica =>
@@ -299,7 +299,7 @@ export const SYNC_SET_COMMANDS = [
   groupCommandRule(groupChangeSyncSetSchema, groupChangeSyncSet, 'routes'),
   groupCommandRule(groupSettleRulesSchema, groupSettleRules, 'nothing'),
   groupCommandRule(groupMarkCaughtUpSchema, groupMarkCaughtUp, 'routes'),
-  groupCommandRule(groupMarkLeavingSchema, groupMarkLeaving, 'nothing', { command: SERVER_CHANGES_LEVEL }),
+  groupCommandRule(groupMarkLeavingSchema, groupMarkLeaving, 'nothing'),
   groupCommandRule(groupRaiseFloorSchema, groupRaiseFloor, 'nothing'),
   groupCommandRule(groupNoteLineageSchema, groupNoteLineage, 'nothing'),
 ] as const;

@@ -16,8 +16,6 @@ import {
   wallMsSchema,
 } from '../state-parts.ts';
 import { addChange } from '../tier/history.ts';
-import { RESUME_LEVEL } from '../tier/succession-state.ts';
-import { IDENTITY_LEVEL } from './accounts.ts';
 import { refuseUnknownReplica, requireGroup } from './group-changes.ts';
 
 const noteUnknownServerSchema = z.strictObject({
@@ -55,8 +53,5 @@ function noteStranger(
 }
 
 export const UNKNOWN_SERVER_COMMANDS = [
-  groupCommandRule(noteUnknownServerSchema, noteStranger, 'routes', {
-    command: IDENTITY_LEVEL,
-    fields: { isOfSuccessor: RESUME_LEVEL },
-  }),
+  groupCommandRule(noteUnknownServerSchema, noteStranger, 'routes'),
 ] as const;

@@ -31,7 +31,6 @@ import {
   type ServerUser,
   sealedPasswordSchema,
   serverUsersSchema,
-  USERS_LEVEL,
   type UserProgress,
   type UserRecord,
   userNamed,
@@ -270,9 +269,9 @@ function noteUsers(store: MutableMetadata, command: Replicated<typeof noteUsersS
 }
 
 export const USER_COMMANDS = [
-  groupCommandRule(changePasswordSchema, changePassword, 'nothing', { command: USERS_LEVEL }),
-  groupCommandRule(finishPasswordSchema, finishPassword, 'nothing', { command: USERS_LEVEL }),
-  groupCommandRule(learnUsersSchema, learnUsers, 'nothing', { command: USERS_LEVEL }),
-  groupCommandRule(noteUsersSchema, noteUsers, 'nothing', { command: USERS_LEVEL }),
+  groupCommandRule(changePasswordSchema, changePassword, 'nothing'),
+  groupCommandRule(finishPasswordSchema, finishPassword, 'nothing'),
+  groupCommandRule(learnUsersSchema, learnUsers, 'nothing'),
+  groupCommandRule(noteUsersSchema, noteUsers, 'nothing'),
   NOTE_LOST_USERS,
 ] as const;

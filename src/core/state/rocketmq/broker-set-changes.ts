@@ -3,18 +3,13 @@ import { type ClusterName, type GroupName, groupKey, type SiteName } from '../..
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { checkClusters } from '../clusters.ts';
+import { keptBrokerSettings } from '../earlier/rules.ts';
 import { reportRemoval } from '../rotations/reports.ts';
 import type { MetadataState, MutableMetadata } from '../state.ts';
 import { boundedEvidence, historyLines } from '../tier/history.ts';
 import { patched } from '../tier/patches.ts';
 import { brokerByAddress, isDegraded } from './broker-set-queries.ts';
-import {
-  type Broker,
-  type BrokerSet,
-  type BrokerSetRecord,
-  NO_ROLE_ID,
-  READINESS_LEVEL,
-} from './broker-set-state.ts';
+import { type Broker, type BrokerSet, type BrokerSetRecord, NO_ROLE_ID } from './broker-set-state.ts';
 import { checkAddress, checkSetName, markBrokersChanged } from './registration-rules.ts';
 
 /**
@@ -212,7 +207,7 @@ export function learnBroker(
 export function forgetSettings(store: MutableMetadata, name: GroupName, address: string): void {
   const set = store.brokerSets.get(name);
   const broker = set === undefined ? null : brokerByAddress(set, address);
-  if (set === undefined || broker === null || store.featureLevel < READINESS_LEVEL) return;
+  if (set === undefined || broker === null || keptBrokerSettings(store)) return;
   if (broker.hasPlugIn || broker.minInSyncReplicas === undefined) return;
   const unread = patched(broker, { minInSyncReplicas: null });
   changeBrokerSet(store, { ...set, brokers: new Map(set.brokers).set(broker.id, unread) });

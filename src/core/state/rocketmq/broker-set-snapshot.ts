@@ -10,7 +10,6 @@ import { type Steps, VALUE_WORK_BYTES } from '../../primitives/steps.ts';
 import type { JsonCursor } from '../json-cursor.ts';
 import {
   changedMembers,
-  fromLevel,
   growthOfPairs,
   inNumberOrder,
   type JsonPieces,
@@ -25,7 +24,7 @@ import {
   valuesBy,
   writeByKey,
 } from '../state-field.ts';
-import { countSchema, GOVERNANCE_LEVEL, groupNameSchema } from '../state-parts.ts';
+import { countSchema, groupNameSchema } from '../state-parts.ts';
 import { canonicalJson, jsonBytes } from '../tagged-json.ts';
 import {
   brokerSetRecordSchema,
@@ -147,18 +146,12 @@ export const BROKER_SET_FIELDS = {
   staticTopics: nestedPairs(z.string(), list(staticQueuesSchema)),
   /** Whether clients stay within their IDC (the nearness rule), by topic. The key EVERY_TOPIC holds the default. */
   topicNears: pairs(z.string(), topicNearSchema),
-  declaredTopics: fromLevel(
-    GOVERNANCE_LEVEL,
-    valuesBy(declaredTopicSchema, ({ name }) => name),
-  ),
-  rocketmqQueueChanges: fromLevel(
-    GOVERNANCE_LEVEL,
-    valuesBy(rocketmqQueueChangeSchema, ({ name }) => name),
-  ),
+  declaredTopics: valuesBy(declaredTopicSchema, ({ name }) => name),
+  rocketmqQueueChanges: valuesBy(rocketmqQueueChangeSchema, ({ name }) => name),
   /** For each removed topic, the broker sets that have yet to delete it. */
-  topicRemovals: fromLevel(GOVERNANCE_LEVEL, pairs(z.string(), z.array(groupNameSchema))),
+  topicRemovals: pairs(z.string(), z.array(groupNameSchema)),
   /** For each topic, the broker sets whose master has it configured as ordered (`order` or FIFO). */
-  orderedTopics: fromLevel(GOVERNANCE_LEVEL, pairs(z.string(), z.array(groupNameSchema))),
+  orderedTopics: pairs(z.string(), z.array(groupNameSchema)),
   /** RocketMQ's key-value configuration, by namespace. */
   namespaces: nestedPairs(z.string(), namespace),
   /**

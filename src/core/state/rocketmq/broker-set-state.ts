@@ -43,21 +43,6 @@ export const FLOOR_LEVEL = 11;
 /** The feature level from which the tier records what a broker would lack as the master. */
 export const READINESS_LEVEL = 11;
 
-/** The limits of the releases below {@link REGISTRATIONS_LEVEL}. */
-export const EARLIER_LIMITS = {
-  topicCharacters: 300,
-  keyCharacters: 255,
-  valueCharacters: 8_192,
-  namespaces: 1_024,
-  keysPerNamespace: 10_000,
-} as const;
-
-/** A phrase for the refusal if any topic name is too long for {@link EARLIER_LIMITS}, and otherwise null. */
-export const longTopicAmong = (topics: readonly string[]): string | null =>
-  topics.some((topic) => topic.length > EARLIER_LIMITS.topicCharacters)
-    ? `topics of more than ${EARLIER_LIMITS.topicCharacters} characters`
-    : null;
-
 /** A Java `int`, as RocketMQ's protocol carries it. */
 const javaIntSchema = z
   .int()

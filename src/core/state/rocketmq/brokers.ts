@@ -5,7 +5,6 @@ import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
 import type { MutableMetadata } from '../state.ts';
 import {
-  BROKER_SETS_LEVEL,
   clusterNameSchema,
   countSchema,
   groupNameSchema,
@@ -30,8 +29,6 @@ import {
   brokerAddressSchema,
   brokerSettingsSchema,
   controllerIdSchema,
-  PLUG_IN_LEVEL,
-  READINESS_LEVEL,
   recordedGapsSchema,
   registerCheckCodeSchema,
   siteOrNoneSchema,
@@ -203,13 +200,8 @@ function brokerSetNoteBroker(
 }
 
 export const BROKER_COMMANDS = [
-  commandRule(brokerSetNoteBrokerSchema, brokerSetNoteBroker, 'nothing', {
-    command: PLUG_IN_LEVEL,
-    fields: { gaps: READINESS_LEVEL },
-  }),
+  commandRule(brokerSetNoteBrokerSchema, brokerSetNoteBroker, 'nothing'),
   commandRule(brokerSetRegisterBrokerSchema, brokerSetRegisterBroker, 'nothing'),
   commandRule(brokerSetApplyIdSchema, brokerSetApplyId, 'nothing'),
-  commandRule(brokerSetCleanSchema, brokerSetClean, 'nothing', {
-    fields: { evenWithMaster: BROKER_SETS_LEVEL },
-  }),
+  commandRule(brokerSetCleanSchema, brokerSetClean, 'nothing'),
 ] as const;

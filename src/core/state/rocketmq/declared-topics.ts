@@ -7,16 +7,9 @@ import { endOf, NO_OFFSETS } from '../../primitives/offset-sets.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { checkLabels } from '../clusters.ts';
 import { commandRule } from '../command-rule.ts';
-import { addedOffsetsShape, rangesSchema, SETTLED_OFFSETS_LEVEL, withSettled } from '../settled-offsets.ts';
+import { addedOffsetsShape, rangesSchema, withSettled } from '../settled-offsets.ts';
 import type { MetadataState, MutableMetadata } from '../state.ts';
-import {
-  GOVERNANCE_LEVEL,
-  groupNameSchema,
-  type Replicated,
-  textSchema,
-  wallMsSchema,
-} from '../state-parts.ts';
-import { FORMER_QUEUES_LEVEL } from '../tier/former-queues.ts';
+import { groupNameSchema, type Replicated, textSchema, wallMsSchema } from '../state-parts.ts';
 import { addChange } from '../tier/history.ts';
 import { differencesText, labelsPatchSchema, patched } from '../tier/patches.ts';
 import { writeStopChange, writeStopShape } from '../tier/write-stops.ts';
@@ -288,18 +281,13 @@ function noteOrdered(store: MutableMetadata, command: Replicated<typeof noteOrde
   return accepted(null);
 }
 
-const level = { command: GOVERNANCE_LEVEL };
-
 export const DECLARED_TOPIC_COMMANDS = [
-  commandRule(addSchema, add, 'routes', {
-    ...level,
-    fields: { 'topic.completeSinceWallMs': FORMER_QUEUES_LEVEL },
-  }),
-  commandRule(setSchema, set, 'routes', level),
-  commandRule(stopWritesSchema, stopWrites, 'routes', level),
-  commandRule(addSettledSchema, addSettled, 'nothing', { command: SETTLED_OFFSETS_LEVEL }),
-  commandRule(noteSettledSchema, noteSettled, 'nothing', level),
-  commandRule(removeSchema, remove, 'routes', level),
-  commandRule(noteRemovedSchema, noteRemoved, 'nothing', level),
-  commandRule(noteOrderedSchema, noteOrdered, 'nothing', level),
+  commandRule(addSchema, add, 'routes'),
+  commandRule(setSchema, set, 'routes'),
+  commandRule(stopWritesSchema, stopWrites, 'routes'),
+  commandRule(addSettledSchema, addSettled, 'nothing'),
+  commandRule(noteSettledSchema, noteSettled, 'nothing'),
+  commandRule(removeSchema, remove, 'routes'),
+  commandRule(noteRemovedSchema, noteRemoved, 'nothing'),
+  commandRule(noteOrderedSchema, noteOrdered, 'nothing'),
 ] as const;

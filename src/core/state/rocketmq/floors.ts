@@ -12,7 +12,7 @@ import { accepted, type Result } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
 import type { MutableMetadata } from '../state.ts';
 import { groupNameSchema, type Replicated } from '../state-parts.ts';
-import { FLOOR_LEVEL, type Floor, floorSchema } from './broker-set-state.ts';
+import { type Floor, floorSchema } from './broker-set-state.ts';
 
 /**
  * Whether `floor` replaces `known`. A new master's first report replaces an inherited floor even if it is lower, because
@@ -45,5 +45,5 @@ function brokerSetNoteFloors(
 }
 
 export const FLOOR_COMMANDS = [
-  commandRule(brokerSetNoteFloorsSchema, brokerSetNoteFloors, 'nothing', { command: FLOOR_LEVEL }),
+  commandRule(brokerSetNoteFloorsSchema, brokerSetNoteFloors, 'nothing'),
 ] as const;

@@ -20,13 +20,7 @@ import { groupNameSchema, offsetSchema, type Replicated } from '../state-parts.t
 import { patched } from '../tier/patches.ts';
 import { changeBrokerSet, requireBrokerSet, requireEpoch } from './broker-set-changes.ts';
 import { brokerByAddress, isKeptFromMaster } from './broker-set-queries.ts';
-import {
-  type BrokerSet,
-  controllerIdSchema,
-  type Fork,
-  masterEpochSchema,
-  PLUG_IN_LEVEL,
-} from './broker-set-state.ts';
+import { type BrokerSet, controllerIdSchema, type Fork, masterEpochSchema } from './broker-set-state.ts';
 
 /** The part of an election that says where the log forks. An election that keeps the master has none. */
 export const electionForkSchema = z.strictObject({
@@ -136,6 +130,4 @@ function brokerSetJudgeFork(
   return accepted(null);
 }
 
-export const FORK_COMMANDS = [
-  commandRule(brokerSetJudgeForkSchema, brokerSetJudgeFork, 'nothing', { command: PLUG_IN_LEVEL }),
-] as const;
+export const FORK_COMMANDS = [commandRule(brokerSetJudgeForkSchema, brokerSetJudgeFork, 'nothing')] as const;

@@ -6,14 +6,13 @@ import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { MESSAGES_LOST, STEPPED_DOWN_CLOSED } from '../../primitives/stored-details.ts';
 import { commandRule } from '../command-rule.ts';
+import { ignoredRestoredEpoch, omittedUncleanEpoch, reportedUnknownLossAsNone } from '../earlier/rules.ts';
 import { reportClosedMaster, reportMaster } from '../rotations/reports.ts';
 import type { MutableMetadata } from '../state.ts';
 import {
-  BROKER_SETS_LEVEL,
   countSchema,
   detailSchema,
   detectionMsSchema,
-  GOVERNANCE_LEVEL,
   groupNameSchema,
   historyEvidenceSchema,
   offsetSchema,
@@ -25,7 +24,6 @@ import {
 } from '../state-parts.ts';
 import { addChange, historyStep } from '../tier/history.ts';
 import { patched } from '../tier/patches.ts';
-import { SUCCESSION_LEVEL } from '../tier/succession-state.ts';
 import { addBrokerSetRecord, changeBrokerSet, requireBrokerSet, requireEpoch } from './broker-set-changes.ts';
 import {
   isDegraded,
@@ -41,10 +39,8 @@ import {
   controllerIdSchema,
   electionLossSchema,
   electionReasonSchema,
-  FLOOR_LEVEL,
   floorSchema,
   masterEpochSchema,
-  PLUG_IN_LEVEL,
   syncStateSetSchema,
 } from './broker-set-state.ts';
 import { brokersAfterElection, brokersAfterJoining, electionForkSchema } from './forks.ts';
@@ -89,7 +85,7 @@ export function brokerSetElect(store: MutableMetadata, command: BrokerSetElect):
   const fit = judgeElection(set, command);
   if (!fit.ok) return fit;
   const { master, masterEpoch } = command;
-  const uncleanEpoch = store.featureLevel >= FLOOR_LEVEL ? uncleanEpochAfter(set, command) : null;
+  const uncleanEpoch = omittedUncleanEpoch(store) ? null : uncleanEpochAfter(set, command);
   const elected = {
     ...patched(set, { floor: command.floor ?? null, uncleanEpoch }),
     master,
@@ -136,8 +132,8 @@ export function brokerSetElect(store: MutableMetadata, command: BrokerSetElect):
 function lostBytesOf(store: MutableMetadata, set: BrokerSet, command: BrokerSetElect): bigint | null {
   if (command.loss !== undefined) return command.loss === 'none' ? 0n : null;
   if (!set.syncStateSet.includes(command.master)) return command.predictedLossBytes;
-  // A report gives no figure that the history lacks. Released versions did, and replaying their log must not change.
-  if (store.featureLevel >= FLOOR_LEVEL && command.predictedLossBytes === null) return null;
+  // A report gives no figure that the history lacks.
+  if (!reportedUnknownLossAsNone(store) && command.predictedLossBytes === null) return null;
   const running = command.reason === 'masterLost' ? null : masterBrokerOf(set);
   return running === null || stepsDownSafely(store, running) ? 0n : null;
 }
@@ -158,7 +154,7 @@ function nextSyncStateSetEpoch(
   { master, masterEpoch }: BrokerSetElect,
 ): number {
   // Such a master epoch counts seconds. Half of it fits above the cap, and still exceeds that of any earlier restore.
-  if (store.featureLevel >= SUCCESSION_LEVEL && set.unproven && followsRestore(masterEpoch)) {
+  if (!ignoredRestoredEpoch(store) && set.unproven && followsRestore(masterEpoch)) {
     const seconds = Math.min(masterEpoch, LIMITS.restoredEpoch);
     return Math.max(set.syncStateSetEpoch, HIGHEST_LEAP + Math.floor(seconds / 2)) + 1;
   }
@@ -410,8 +406,6 @@ function brokerSetAddStep(store: MutableMetadata, command: BrokerSetAddStep): Re
   return accepted(null);
 }
 
-const FIXED_COPIES_LEVEL = 9;
-
 /** Records whether the master takes writes. If it does not, routes send producers to other sets. */
 const brokerSetNoteWritesSchema = z.strictObject({
   type: z.literal('brokerSet.noteWrites'),
@@ -432,18 +426,11 @@ function brokerSetNoteWrites(
 }
 
 export const MASTER_COMMANDS = [
-  commandRule(brokerSetNoteWritesSchema, brokerSetNoteWrites, 'nothing', {
-    fields: { fixedCopies: FIXED_COPIES_LEVEL },
-    command: GOVERNANCE_LEVEL,
-  }),
-  commandRule(brokerSetElectSchema, brokerSetElect, 'nothing', {
-    fields: { loss: PLUG_IN_LEVEL, fork: PLUG_IN_LEVEL, floor: FLOOR_LEVEL, knownLoss: FLOOR_LEVEL },
-  }),
+  commandRule(brokerSetNoteWritesSchema, brokerSetNoteWrites, 'nothing'),
+  commandRule(brokerSetElectSchema, brokerSetElect, 'nothing'),
   commandRule(brokerSetLoseMasterSchema, brokerSetLoseMaster, 'nothing'),
   commandRule(brokerSetRaiseEpochSchema, brokerSetRaiseEpoch, 'nothing'),
   commandRule(brokerSetAlterSyncStateSetSchema, brokerSetAlterSyncStateSet, 'nothing'),
-  commandRule(brokerSetSetPolicySchema, brokerSetSetPolicy, 'nothing', {
-    fields: { uncleanElection: BROKER_SETS_LEVEL },
-  }),
+  commandRule(brokerSetSetPolicySchema, brokerSetSetPolicy, 'nothing'),
   commandRule(brokerSetAddStepSchema, brokerSetAddStep, 'nothing'),
 ] as const;

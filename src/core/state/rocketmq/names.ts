@@ -6,6 +6,7 @@ import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { disownTopic } from '../applications/orphan-rules.ts';
 import { commandRule } from '../command-rule.ts';
+import { EARLIER_KEY_VALUE_LIMITS, heldFewerKeyValues } from '../earlier/rules.ts';
 import type { MutableMetadata } from '../state.ts';
 import {
   clusterNameSchema,
@@ -15,14 +16,7 @@ import {
   wallMsSchema,
 } from '../state-parts.ts';
 import { addChange } from '../tier/history.ts';
-import {
-  EARLIER_LIMITS,
-  longTopicAmong,
-  REGISTRATIONS_LEVEL,
-  rocketmqTopicSchema,
-  setQueuesSchema,
-  topicNearSchema,
-} from './broker-set-state.ts';
+import { rocketmqTopicSchema, setQueuesSchema, topicNearSchema } from './broker-set-state.ts';
 import {
   markBrokersChanged,
   requireRegistered,
@@ -112,7 +106,7 @@ function namingPutKeyValue(
   { namespace, key, value }: NamingPutKeyValue,
 ): Result<null> {
   const pairs = store.namespaces.get(namespace);
-  const limits = store.featureLevel >= REGISTRATIONS_LEVEL ? LIMITS : EARLIER_LIMITS;
+  const limits = heldFewerKeyValues(store) ? EARLIER_KEY_VALUE_LIMITS : LIMITS;
   if (pairs === undefined && store.namespaces.size >= limits.namespaces)
     return refused('limitReached', `At most ${limits.namespaces} namespaces.`, { field: 'namespace' });
   if (pairs !== undefined && !pairs.has(key) && pairs.size >= limits.keysPerNamespace)
@@ -188,28 +182,11 @@ function namingSetWritePermission(
   return accepted(null);
 }
 
-const LONG_TOPICS = {
-  values: { level: REGISTRATIONS_LEVEL, beyond: ({ topic }: { topic: string }) => longTopicAmong([topic]) },
-};
-
-function longKeyValue(command: NamingPutKeyValue): string | null {
-  // A value that no release accepts is refused as invalid, not as needing an upgrade.
-  if (!namingPutKeyValueSchema.safeParse(command).success) return null;
-  const { namespace, key, value } = command;
-  const { keyCharacters, valueCharacters } = EARLIER_LIMITS;
-  if (value.length > valueCharacters) return `values of more than ${valueCharacters} characters`;
-  return Math.max(namespace.length, key.length) > keyCharacters
-    ? `namespaces and keys of more than ${keyCharacters} characters`
-    : null;
-}
-
 export const NAMING_COMMANDS = [
-  commandRule(namingPutTopicSchema, namingPutTopic, 'nothing', LONG_TOPICS),
-  commandRule(namingDeleteTopicSchema, namingDeleteTopic, 'nothing', LONG_TOPICS),
-  commandRule(namingPutKeyValueSchema, namingPutKeyValue, 'nothing', {
-    values: { level: REGISTRATIONS_LEVEL, beyond: longKeyValue },
-  }),
+  commandRule(namingPutTopicSchema, namingPutTopic, 'nothing'),
+  commandRule(namingDeleteTopicSchema, namingDeleteTopic, 'nothing'),
+  commandRule(namingPutKeyValueSchema, namingPutKeyValue, 'nothing'),
   commandRule(namingDeleteKeyValueSchema, namingDeleteKeyValue, 'nothing'),
-  commandRule(namingSetTopicNearSchema, namingSetTopicNear, 'nothing', LONG_TOPICS),
+  commandRule(namingSetTopicNearSchema, namingSetTopicNear, 'nothing'),
   commandRule(namingSetWritePermissionSchema, namingSetWritePermission, 'nothing'),
 ] as const;

@@ -9,7 +9,7 @@ import { countsOn, groupsOf, layoutText, type QueueCounts } from '../../primitiv
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
 import type { MetadataState, MutableMetadata } from '../state.ts';
-import { countSchema, GOVERNANCE_LEVEL, type Replicated, wallMsSchema } from '../state-parts.ts';
+import { countSchema, type Replicated, wallMsSchema } from '../state-parts.ts';
 import { completenessAfter } from '../tier/former-queues.ts';
 import {
   type DeclaredTopic,
@@ -212,10 +212,8 @@ function advance(store: MutableMetadata, command: Replicated<typeof advanceSchem
   return accepted(null);
 }
 
-const level = { command: GOVERNANCE_LEVEL };
-
 export const ROCKETMQ_QUEUE_CHANGE_COMMANDS = [
-  commandRule(beginSchema, begin, 'nothing', level),
-  commandRule(abortSchema, abort, 'nothing', level),
-  commandRule(advanceSchema, advance, 'nothing', level),
+  commandRule(beginSchema, begin, 'nothing'),
+  commandRule(abortSchema, abort, 'nothing'),
+  commandRule(advanceSchema, advance, 'nothing'),
 ] as const;

@@ -13,9 +13,7 @@ import type { MetadataState } from '../state.ts';
 import type { BrokerSetCommand } from './broker-set-command.ts';
 import {
   type AlikeTopics,
-  EARLIER_LIMITS,
   type LeftOutTopic,
-  REGISTRATIONS_LEVEL,
   type SetQueues,
   type StaticQueues,
   type StaticTopic,
@@ -67,17 +65,15 @@ export function registrationStanding(
  * filtered out together with its queue mapping.
  */
 export function screenTopics(
-  { featureLevel }: MetadataState,
   { topics, staticTopics }: Reported,
   unreadable: readonly string[],
 ): Reported & { readonly leftOut: readonly LeftOutTopic[] } {
-  const mostCharacters =
-    featureLevel >= REGISTRATIONS_LEVEL ? LIMITS.rocketmqTopicCharacters : EARLIER_LIMITS.topicCharacters;
   const odd = new Map<string, LeftOutTopic['why']>(unreadable.map((topic) => [topic, 'settings']));
   for (const part of staticTopics)
     if (!staticTopicSchema.safeParse(part).success) odd.set(part.topic, 'staticQueues');
   for (const list of [topics, staticTopics])
-    for (const { topic } of list) if (topic === '' || topic.length > mostCharacters) odd.set(topic, 'name');
+    for (const { topic } of list)
+      if (topic === '' || topic.length > LIMITS.rocketmqTopicCharacters) odd.set(topic, 'name');
   if (odd.size === 0) return { topics, staticTopics, leftOut: [] };
   const isFit = ({ topic }: { readonly topic: string }): boolean => !odd.has(topic);
   return {

@@ -6,15 +6,10 @@ import type { ClusterName, GroupName } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { checkClusters } from '../clusters.ts';
+import { omittedRewrites } from '../earlier/rules.ts';
 import type { MetadataState, MutableMetadata } from '../state.ts';
 import type { Replicated } from '../state-parts.ts';
-import {
-  type DataVersion,
-  type NamedSet,
-  REGISTRATIONS_LEVEL,
-  type Registration,
-  type registrationHeadSchema,
-} from './broker-set-state.ts';
+import type { DataVersion, NamedSet, Registration, registrationHeadSchema } from './broker-set-state.ts';
 import { removePlacesOf } from './topic-places.ts';
 
 /** A registration without its topics. */
@@ -240,7 +235,7 @@ export function putRegistration(
     writePermission: 'asRegistered',
     topics: 0,
   };
-  const beginsRewrites = set.rewrites === undefined && store.featureLevel >= REGISTRATIONS_LEVEL;
+  const beginsRewrites = set.rewrites === undefined && !omittedRewrites(store);
   const rewrites = { sinceIndex: store.appliedIndex, count: 0, latest: [] };
   const isSame = set === known && set.enableActingMaster === enableActingMaster && !beginsRewrites;
   const after = isSame ? set : { ...set, enableActingMaster, ...(beginsRewrites && { rewrites }) };

@@ -2,6 +2,7 @@
 import { z } from 'zod';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
+import { endedWipeAtNewVersion } from '../earlier/rules.ts';
 import type { MutableMetadata } from '../state.ts';
 import { countSchema, groupNameSchema, type Replicated } from '../state-parts.ts';
 import { forgetSettings, learnBroker } from './broker-set-changes.ts';
@@ -10,9 +11,6 @@ import {
   brokerAddressSchema,
   dataVersionSchema,
   leftOutSchema,
-  longTopicAmong,
-  NO_ROLE_ID,
-  REGISTRATIONS_LEVEL,
   type Registration,
   registrationHeadSchema,
   rocketmqTopicSchema,
@@ -86,7 +84,7 @@ function endsMark(
   { name, dataVersion }: RegistrationSet,
   brokerId: number,
 ): boolean {
-  if (store.featureLevel >= REGISTRATIONS_LEVEL && store.namedSets.get(name)?.writePermission === 'wiped')
+  if (!endedWipeAtNewVersion(store) && store.namedSets.get(name)?.writePermission === 'wiped')
     return kept === undefined && brokerId === 0;
   return kept === undefined || !isSameVersion(kept.dataVersion, dataVersion);
 }
@@ -190,23 +188,10 @@ function registrationNoteLeftOut(
   return accepted(null);
 }
 
-const longTopicIn = ({ topics, staticTopics }: RegistrationSet | RegistrationPutTopics): string | null =>
-  longTopicAmong([...topics.flatMap((alike) => alike.topics), ...staticTopics.map(({ topic }) => topic)]);
-
-const level = REGISTRATIONS_LEVEL;
-
 export const REGISTRATION_COMMANDS = [
-  commandRule(registrationSetSchema, registrationSet, 'nothing', {
-    values: {
-      level,
-      beyond: (command) =>
-        command.brokerId === NO_ROLE_ID ? 'brokers without a role' : longTopicIn(command),
-    },
-  }),
+  commandRule(registrationSetSchema, registrationSet, 'nothing'),
   commandRule(registrationRemoveSchema, registrationRemove, 'nothing'),
-  commandRule(registrationPutTopicsSchema, registrationPutTopics, 'nothing', {
-    values: { level, beyond: longTopicIn },
-  }),
-  commandRule(registrationDropTopicsSchema, registrationDropTopics, 'nothing', { command: level }),
-  commandRule(registrationNoteLeftOutSchema, registrationNoteLeftOut, 'nothing', { command: level }),
+  commandRule(registrationPutTopicsSchema, registrationPutTopics, 'nothing'),
+  commandRule(registrationDropTopicsSchema, registrationDropTopics, 'nothing'),
+  commandRule(registrationNoteLeftOutSchema, registrationNoteLeftOut, 'nothing'),
 ] as const;

@@ -5,10 +5,10 @@
 
 import type { SiteName } from '../../primitives/identifiers.ts';
 import { sum } from '../../primitives/lists.ts';
+import { assumedUndrainedMoves } from '../earlier/rules.ts';
 import { type Standing, standingsIn } from '../site-moves/drill-queries.ts';
 import { type Drill, movableKey } from '../site-moves/drill-state.ts';
 import type { MetadataState } from '../state.ts';
-import { GOVERNANCE_LEVEL } from '../state-parts.ts';
 import { idcsOf, longestGapMs } from './report-queries.ts';
 import type { MovedKind, MovePace, ReportRow, RotationStep, RotationTerms } from './report-state.ts';
 
@@ -24,8 +24,8 @@ const FIRST_PACES: Readonly<Record<MovedKind, MovePace>> = {
 };
 
 /**
- * The assumed durations from `GOVERNANCE_LEVEL` on. A RocketMQ move then first waits for producers to poll their
- * routes (30 s by default), and for the slave's next copy of topics and offsets.
+ * The same durations with the wait that begins a RocketMQ move: for producers to poll their routes (30 s by default),
+ * and for the slave's next copy of topics and offsets.
  */
 const DRAINED_PACES: typeof FIRST_PACES = {
   ...FIRST_PACES,
@@ -83,7 +83,7 @@ export function predictorOf(state: MetadataState): Predict {
     const typical = alike[standing.kind];
     return typical === undefined
       ? {
-          ...(state.featureLevel >= GOVERNANCE_LEVEL ? DRAINED_PACES : FIRST_PACES)[standing.kind],
+          ...(assumedUndrainedMoves(state) ? FIRST_PACES : DRAINED_PACES)[standing.kind],
           basis: 'default',
         }
       : { ...typical, basis: 'alike' };

@@ -87,7 +87,7 @@ const reportedMoveSchema = z.strictObject({
    * The longest time for which an attempt held writes back. Null if a leader missed the start of an attempt.
    */
   heldMs: countSchema.nullable(),
-  /** From `MOVE_PROBES_LEVEL` on, for a move that probe writes have measured. */
+  /** Set for a move that probe writes have measured. */
   gaps: z.array(probedGapSchema).optional(),
   recordId: recordIdSchema.nullable(),
   detail: detailSchema,
@@ -104,7 +104,7 @@ export const reportRowSchema = z.strictObject({
   /** The group's current master, updated until the report ends. */
   latest: placeSchema.nullable(),
   predictedGapMs: countSchema,
-  /** Set, from `TOPICS_LEVEL` on, if no move of this kind had been measured. The predictions are then only defaults. */
+  /** Set if no move of this kind had been measured. The predictions are then only defaults. */
   isUnmeasured: z.literal(true).optional(),
   /** The longest write outage that the producers of each IDC have measured. Only leaders up to 0.3.0 record it. */
   gaps: z.array(z.strictObject({ idc: siteNameSchema, longestMs: countSchema })),
@@ -112,7 +112,7 @@ export const reportRowSchema = z.strictObject({
   lostBytes: offsetSchema.nullable(),
   /**
    * What `lostBytes` becomes again once the old master of the last planned election is known to have stepped down without
-   * sends in flight. From `TOPICS_LEVEL` on.
+   * sends in flight.
    */
   lostBytesIfClosed: offsetSchema.optional(),
   /** The reason and history record of an unplanned change of master, or of one that lost writes. Otherwise null. */

@@ -1,14 +1,14 @@
 /**
  * Maintains the newest report. The rules of drills, failovers and elections call these functions. They never
- * refuse, and do nothing if no report is running, as is always the case below `ROTATIONS_LEVEL`.
+ * refuse, and do nothing if no report is running.
  */
 import type { SiteName } from '../../primitives/identifiers.ts';
 import { LIMITS } from '../../primitives/limits.ts';
+import { keptLossUnknown, omittedUnmeasuredMark } from '../earlier/rules.ts';
 import { setSlavesDrained } from '../groups/sync-set.ts';
 import { type Standing, standingOf } from '../site-moves/drill-queries.ts';
 import { type Drill, type DrillMove, type Movable, movableKey } from '../site-moves/drill-state.ts';
 import type { MutableMetadata } from '../state.ts';
-import { TOPICS_LEVEL } from '../state-parts.ts';
 import { patched } from '../tier/patches.ts';
 import { type Predict, predictedStep, predictorOf, typicalPaces } from './prediction.ts';
 import {
@@ -38,14 +38,14 @@ export function changeStep(store: MutableMetadata, index: number, change: Partia
   }));
 }
 
-const rowOf = ({ featureLevel }: MutableMetadata, standing: Standing, predict: Predict): ReportRow => ({
+const rowOf = (store: MutableMetadata, standing: Standing, predict: Predict): ReportRow => ({
   group: standing.group,
   ...(standing.isBrokerSet && { isBrokerSet: true }),
   kind: standing.kind,
   began: standing.master,
   latest: standing.master,
   predictedGapMs: predict(standing).gapMs,
-  ...(featureLevel >= TOPICS_LEVEL && predict(standing).basis === 'default' && { isUnmeasured: true }),
+  ...(!omittedUnmeasuredMark(store) && predict(standing).basis === 'default' && { isUnmeasured: true }),
   gaps: [],
   lostBytes: 0n,
   incident: null,
@@ -161,8 +161,7 @@ export function reportMaster(store: MutableMetadata, movable: Movable, change: M
   if (row === undefined || runningReport(store) === null) return;
   const { recordId, reason, isPlanned, lostBytes } = change;
   const isIncident = (lostBytes ?? 0n) > 0n || (!isPlanned && (lostBytes === null || row.incident === null));
-  const mayBeProven =
-    store.featureLevel >= TOPICS_LEVEL && row.isBrokerSet && isPlanned && lostBytes === null;
+  const mayBeProven = !keptLossUnknown(store) && row.isBrokerSet && isPlanned && lostBytes === null;
   store.reportRows.set(movableKey(row), {
     ...patched(row, { lostBytesIfClosed: mayBeProven ? row.lostBytes : null }),
     latest: standingOf(store, movable)?.master ?? null,

@@ -12,20 +12,9 @@ import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
 import { setSlavesDrained } from '../groups/sync-set.ts';
 import { runningDrill, type Standing, standingOf, standingsIn } from '../site-moves/drill-queries.ts';
-import { movableKey } from '../site-moves/drill-state.ts';
 import { abortRunningDrill, checkNothingRuns, startDrill } from '../site-moves/drills.ts';
 import type { MetadataState, MutableMetadata } from '../state.ts';
-import {
-  countSchema,
-  detailSchema,
-  groupKeySchema,
-  type Replicated,
-  ROTATIONS_LEVEL,
-  recordIdSchema,
-  siteNameSchema,
-  textSchema,
-  wallMsSchema,
-} from '../state-parts.ts';
+import { countSchema, detailSchema, type Replicated, textSchema, wallMsSchema } from '../state-parts.ts';
 import { predictedSteps } from './prediction.ts';
 import {
   AUTOMATIC_BY,
@@ -267,36 +256,11 @@ function rotationEnd(store: MutableMetadata, command: Replicated<typeof rotation
   return accepted(null);
 }
 
-/** The gaps that SDK producers reported. Only leaders up to 0.3.0 propose it, and their logs must still replay. */
-const noteGapsSchema = z.strictObject({
-  type: z.literal('report.noteGaps'),
-  reportId: recordIdSchema,
-  gaps: z
-    .array(z.strictObject({ group: groupKeySchema, idc: siteNameSchema, longestMs: countSchema }))
-    .max(LIMITS.gapsPerCommand),
-});
-
-function noteGaps(store: MutableMetadata, { reportId, gaps }: Replicated<typeof noteGapsSchema>) {
-  if (store.reports.at(-1)?.id !== reportId)
-    return refused('staleEpoch', `A newer report than ${reportId} has begun.`);
-  for (const { group, idc, longestMs } of gaps) {
-    const row = store.reportRows.get(group);
-    const known = row?.gaps.find((gap) => gap.idc === idc);
-    if (row === undefined || !store.sites.has(idc) || longestMs <= (known?.longestMs ?? -1)) continue;
-    const others = row.gaps.filter((gap) => gap !== known);
-    store.reportRows.set(movableKey(row), { ...row, gaps: [...others, { idc, longestMs }] });
-  }
-  return accepted(null);
-}
-
-const levels = { command: ROTATIONS_LEVEL };
-
 export const ROTATION_COMMANDS = [
-  commandRule(rotationBeginSchema, beginRotation, 'nothing', levels),
-  commandRule(rotationStepSchema, rotationStep, 'nothing', levels),
-  commandRule(rotationPauseSchema, rotationPause, 'nothing', levels),
-  commandRule(rotationResumeSchema, rotationResume, 'nothing', levels),
-  commandRule(rotationAbortSchema, rotationAbort, 'nothing', levels),
-  commandRule(rotationEndSchema, rotationEnd, 'nothing', levels),
-  commandRule(noteGapsSchema, noteGaps, 'nothing', levels),
+  commandRule(rotationBeginSchema, beginRotation, 'nothing'),
+  commandRule(rotationStepSchema, rotationStep, 'nothing'),
+  commandRule(rotationPauseSchema, rotationPause, 'nothing'),
+  commandRule(rotationResumeSchema, rotationResume, 'nothing'),
+  commandRule(rotationAbortSchema, rotationAbort, 'nothing'),
+  commandRule(rotationEndSchema, rotationEnd, 'nothing'),
 ] as const;

@@ -9,14 +9,7 @@ import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
 import type { MetadataState, MutableMetadata } from '../state.ts';
-import {
-  detailSchema,
-  groupNameSchema,
-  type Replicated,
-  ROTATIONS_LEVEL,
-  textSchema,
-  wallMsSchema,
-} from '../state-parts.ts';
+import { detailSchema, groupNameSchema, type Replicated, textSchema, wallMsSchema } from '../state-parts.ts';
 import { addChange } from '../tier/history.ts';
 import { daySchema, type Schedule, scheduleProgressSchema, scheduleRuleSchema } from './report-state.ts';
 import { beginRotation, checkTerms, rotationIdSchema } from './rotations.ts';
@@ -127,11 +120,9 @@ function scheduleMiss(store: MutableMetadata, command: Replicated<typeof schedul
   return accepted(null);
 }
 
-const levels = { command: ROTATIONS_LEVEL };
-
 export const SCHEDULE_COMMANDS = [
-  commandRule(scheduleSetSchema, scheduleSet, 'nothing', levels),
-  commandRule(scheduleRemoveSchema, scheduleRemove, 'nothing', levels),
-  commandRule(scheduleRunSchema, scheduleRun, 'nothing', levels),
-  commandRule(scheduleMissSchema, scheduleMiss, 'nothing', levels),
+  commandRule(scheduleSetSchema, scheduleSet, 'nothing'),
+  commandRule(scheduleRemoveSchema, scheduleRemove, 'nothing'),
+  commandRule(scheduleRunSchema, scheduleRun, 'nothing'),
+  commandRule(scheduleMissSchema, scheduleMiss, 'nothing'),
 ] as const;

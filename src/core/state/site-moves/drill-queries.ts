@@ -7,12 +7,12 @@ import {
   replicaId,
   type SiteName,
 } from '../../primitives/identifiers.ts';
+import { movedNoBrokerSets } from '../earlier/rules.ts';
 import { masterOf } from '../queries.ts';
 import { masterBrokerOf } from '../rocketmq/broker-set-queries.ts';
 import type { BrokerSet } from '../rocketmq/broker-set-state.ts';
 import type { MasterLocation, MovedKind } from '../rotations/report-state.ts';
 import type { BrokerGroup, MetadataState } from '../state.ts';
-import { ROTATIONS_LEVEL } from '../state-parts.ts';
 import {
   type Drill,
   type IdcState,
@@ -108,14 +108,14 @@ export function standingOfSet(set: BrokerSet): Standing | null {
   return { group: set.key, isBrokerSet: true, kind: 'rocketmq', master, epoch: epoch(set.masterEpoch) };
 }
 
-/** The broker set with this key, or null. Always null below `ROTATIONS_LEVEL`, where drills move no broker sets. */
+/** The broker set with this key, or null. */
 export function movableSet(state: MetadataState, key: GroupKey): BrokerSet | null {
   const set = state.brokerSets.get(groupName(key.slice(key.indexOf('/') + 1)));
-  return set?.key === key && state.featureLevel >= ROTATIONS_LEVEL ? set : null;
+  return set?.key === key && !movedNoBrokerSets(state) ? set : null;
 }
 
 export const movableSets = (state: MetadataState): BrokerSet[] =>
-  state.featureLevel >= ROTATIONS_LEVEL ? [...state.brokerSets.values()] : [];
+  movedNoBrokerSets(state) ? [] : [...state.brokerSets.values()];
 
 export function standingOf(state: MetadataState, { group: key, isBrokerSet }: Movable): Standing | null {
   if (isBrokerSet) {

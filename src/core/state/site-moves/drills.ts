@@ -7,6 +7,7 @@ import { byText, compareText } from '../../primitives/lists.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { ranksOf } from '../applications/priority.ts';
 import { commandRule } from '../command-rule.ts';
+import { keptMovingSetsWritable, wroteNoReports } from '../earlier/rules.ts';
 import { refuseUnknownReplica, requireGroup } from '../groups/group-changes.ts';
 import { setSlavesDrained } from '../groups/sync-set.ts';
 import { findReplica, masterOf } from '../queries.ts';
@@ -25,10 +26,8 @@ import {
   countSchema,
   detailSchema,
   epochSchema,
-  GOVERNANCE_LEVEL,
   groupKeySchema,
   type Replicated,
-  ROTATIONS_LEVEL,
   recordIdSchema,
   replicaIdSchema,
   siteNameSchema,
@@ -56,7 +55,6 @@ import {
   type DrillMoveState,
   drillMoveStateSchema,
   drillTermsShape,
-  MOVE_PROBES_LEVEL,
   type Movable,
   movableKey,
   movableShape,
@@ -107,7 +105,7 @@ function noteMove(store: MutableMetadata, move: DrillMove, measured?: MeasuredMo
   const wasMoving = store.drillMoves.get(movableKey(move))?.state === 'moving';
   setMove(store, movableKey(move), move);
   // Routes withhold the write permission of a broker set while it moves.
-  if (move.isBrokerSet && wasMoving !== (move.state === 'moving') && store.featureLevel >= GOVERNANCE_LEVEL)
+  if (move.isBrokerSet && wasMoving !== (move.state === 'moving') && !keptMovingSetsWritable(store))
     markBrokersChanged(store);
   const drill = runningDrill(store);
   if (drill !== null) reportMove(store, drill, move, measured);
@@ -268,7 +266,7 @@ export function startDrill(store: MutableMetadata, head: DrillHead, concerned: r
   if (kind === 'evacuation') store.idcStates.set(idc, 'draining');
   else store.idcStates.delete(idc);
   if (kind === 'return') setSlavesDrained(store, idc, false);
-  if (store.featureLevel >= ROTATIONS_LEVEL) reportDrillBegun(store, drill, standings);
+  if (!wroteNoReports(store)) reportDrillBegun(store, drill, standings);
   endWhenDone(store);
 }
 
@@ -458,9 +456,7 @@ function inWords(rule: ReturnRule | null): string {
 
 export const DRILL_COMMANDS = [
   commandRule(drillBeginSchema, drillBegin, 'nothing'),
-  commandRule(drillNoteSchema, drillNote, 'nothing', {
-    fields: { isBrokerSet: ROTATIONS_LEVEL, heldMs: ROTATIONS_LEVEL, gaps: MOVE_PROBES_LEVEL },
-  }),
+  commandRule(drillNoteSchema, drillNote, 'nothing'),
   commandRule(drillAbortSchema, drillAbort, 'nothing'),
   commandRule(returnSetRuleSchema, returnSetRule, 'nothing'),
 ] as const;

@@ -11,10 +11,10 @@ import {
   DEFAULT_RETRY_POLICY,
   type RetryPolicy,
 } from '../../streams/session-messages.ts';
-import { APPLY_LEVEL } from '../applications/application.ts';
 import { checkMayCreate, disown } from '../applications/ownership.ts';
 import { checkClusters, checkLabels } from '../clusters.ts';
 import { commandRule } from '../command-rule.ts';
+import { omittedWasResumed } from '../earlier/rules.ts';
 import { consumerGroupKey, findConsumerGroup } from '../queries.ts';
 import { setsOfCluster } from '../rocketmq/broker-set-queries.ts';
 import {
@@ -26,15 +26,7 @@ import {
   pauseScopeSchema,
   retrySchema,
 } from '../state.ts';
-import {
-  CONSUMERS_LEVEL,
-  GOVERNANCE_LEVEL,
-  type Replicated,
-  TOPICS_LEVEL,
-  textSchema,
-  topicNameSchema,
-  wallMsSchema,
-} from '../state-parts.ts';
+import { type Replicated, textSchema, topicNameSchema, wallMsSchema } from '../state-parts.ts';
 import { addChange } from './history.ts';
 import { differencesText, labelsPatchSchema, patched, unlessEmpty } from './patches.ts';
 
@@ -161,7 +153,7 @@ const setSchema = changeSchema.extend({
   declaresBroadcasting: consumerGroupSchema.shape.declaresBroadcasting.nullish(),
 });
 
-/** The patch of `declaresBroadcasting`. It is empty without a change, so that the command needs no higher feature level. */
+/** The patch of `declaresBroadcasting`. It is empty without a change. */
 export function broadcastingPatch(
   isWanted: boolean,
   held: ConsumerGroup | undefined,
@@ -276,8 +268,7 @@ function resume(store: MutableMetadata, command: Replicated<typeof resumeSchema>
   const { pauses = [] } = found.value;
   const left = scope === null ? [] : pauses.filter((one) => !isSameScope(one.scope, scope));
   if (left.length === pauses.length) return checkScope(store, scope);
-  const reachesBrokers =
-    store.featureLevel >= GOVERNANCE_LEVEL && setsOfCluster(store, command.cluster).length > 0;
+  const reachesBrokers = !omittedWasResumed(store) && setsOfCluster(store, command.cluster).length > 0;
   const wasResumed = (reachesBrokers && isWhollyPaused(found.value)) || undefined;
   const stored = put(store, patched(found.value, { pauses: unlessEmpty(left), wasResumed }));
   if (stored.ok)
@@ -303,24 +294,13 @@ function setUndeclared(
   return accepted(null);
 }
 
-const level = CONSUMERS_LEVEL;
-
 export const CONSUMER_GROUP_COMMANDS = [
-  commandRule(addSchema, add, 'nothing', {
-    fields: {
-      topics: level,
-      retry: level,
-      maxInFlight: level,
-      pauses: level,
-      author: level,
-      declaresBroadcasting: APPLY_LEVEL,
-    },
-  }),
-  commandRule(setSchema, set, 'nothing', { command: level, fields: { declaresBroadcasting: APPLY_LEVEL } }),
-  commandRule(noteProxiedSchema, noteProxied, 'routes', { command: TOPICS_LEVEL }),
-  commandRule(noteBroadcastingSchema, noteBroadcasting, 'nothing', { command: TOPICS_LEVEL }),
-  commandRule(removeSchema, remove, 'nothing', { command: level }),
-  commandRule(pauseSchema, pause, 'nothing', { command: level }),
-  commandRule(resumeSchema, resume, 'nothing', { command: level }),
-  commandRule(setUndeclaredSchema, setUndeclared, 'nothing', { command: level }),
+  commandRule(addSchema, add, 'nothing'),
+  commandRule(setSchema, set, 'nothing'),
+  commandRule(noteProxiedSchema, noteProxied, 'routes'),
+  commandRule(noteBroadcastingSchema, noteBroadcasting, 'nothing'),
+  commandRule(removeSchema, remove, 'nothing'),
+  commandRule(pauseSchema, pause, 'nothing'),
+  commandRule(resumeSchema, resume, 'nothing'),
+  commandRule(setUndeclaredSchema, setUndeclared, 'nothing'),
 ] as const;

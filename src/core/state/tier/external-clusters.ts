@@ -9,18 +9,12 @@ import { NO_OFFSETS, type OffsetSet } from '../../primitives/offset-sets.ts';
 import { groupsOf } from '../../primitives/queue-counts.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
-import { addedOffsetsShape, SETTLED_OFFSETS_LEVEL, withSettled } from '../settled-offsets.ts';
+import { addedOffsetsShape, withSettled } from '../settled-offsets.ts';
 import type { ExternalCluster } from '../state.ts';
 import { externalClusterSchema, type MetadataState, type MutableMetadata, type Topic } from '../state.ts';
-import {
-  GOVERNANCE_LEVEL,
-  groupKeySchema,
-  type Replicated,
-  textSchema,
-  wallMsSchema,
-} from '../state-parts.ts';
+import { groupKeySchema, type Replicated, textSchema, wallMsSchema } from '../state-parts.ts';
 import { addChange } from './history.ts';
-import { KAFKA_SETTLING_LEVEL, type SettledOnKafka, settledOnKafkaSchema } from './kafka-notes.ts';
+import { type SettledOnKafka, settledOnKafkaSchema } from './kafka-notes.ts';
 
 /** The keys of the external clusters among these queues. */
 export const externalsOf = (
@@ -185,17 +179,9 @@ function addSettled(store: MutableMetadata, command: Replicated<typeof addSettle
   return united.ok ? saveSettled(store, external, { consumerGroup, topicId, ...united.value }) : united;
 }
 
-const level = { command: GOVERNANCE_LEVEL };
-
 export const EXTERNAL_CLUSTER_COMMANDS = [
-  commandRule(setSchema, set, 'routes', {
-    ...level,
-    fields: {
-      'external.settledLetters': KAFKA_SETTLING_LEVEL,
-      'external.settledLetters.bitmaps': SETTLED_OFFSETS_LEVEL,
-    },
-  }),
-  commandRule(noteSettledSchema, noteSettled, 'nothing', { command: KAFKA_SETTLING_LEVEL }),
-  commandRule(addSettledSchema, addSettled, 'nothing', { command: SETTLED_OFFSETS_LEVEL }),
-  commandRule(removeSchema, remove, 'nothing', level),
+  commandRule(setSchema, set, 'routes'),
+  commandRule(noteSettledSchema, noteSettled, 'nothing'),
+  commandRule(addSettledSchema, addSettled, 'nothing'),
+  commandRule(removeSchema, remove, 'nothing'),
 ] as const;

@@ -3,20 +3,19 @@
  * back, and when they went, so that a search can say since when the topic is complete.
  */
 import { groupsOf, type QueueCounts, retiresQueues } from '../../primitives/queue-counts.ts';
+import { omittedFormerQueues } from '../earlier/rules.ts';
 import type { MetadataState, QueueChange, Topic } from '../state.ts';
-
-export const FORMER_QUEUES_LEVEL = 10;
 
 /** A topic remembers this many of the broker groups that it has left. */
 const LEFT_GROUPS_KEPT = 32;
 
 /** The field to set on a topic whose change of queues has ended at `wallMs`. */
 export const completenessAfter = (
-  { featureLevel }: MetadataState,
+  state: MetadataState,
   { from, to }: Readonly<Record<'from' | 'to', readonly QueueCounts[]>>,
   wallMs: number,
 ): Pick<Topic, 'completeSinceWallMs'> =>
-  featureLevel >= FORMER_QUEUES_LEVEL && retiresQueues(from, to) ? { completeSinceWallMs: wallMs } : {};
+  !omittedFormerQueues(state) && retiresQueues(from, to) ? { completeSinceWallMs: wallMs } : {};
 
 export function withFormerQueues(
   state: MetadataState,
@@ -24,7 +23,7 @@ export function withFormerQueues(
   change: QueueChange,
   wallMs: number,
 ): Topic {
-  if (state.featureLevel < FORMER_QUEUES_LEVEL) return topic;
+  if (omittedFormerQueues(state)) return topic;
   const { leftGroups: earlier = [], ...rest } = topic;
   const held = groupsOf(change.to);
   const leftGroups = [...earlier, ...groupsOf(change.from)]

@@ -4,18 +4,17 @@ import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { TAIL_KEPT } from '../../primitives/stored-details.ts';
 import { commandRule } from '../command-rule.ts';
+import { omittedTailsKept } from '../earlier/rules.ts';
 import { requireEpoch, requireGroup } from '../groups/group-changes.ts';
 import {
   historyCandidateSchema,
   keptTailSchema,
-  MORE_TAILS_LEVEL,
   type MutableMetadata,
   suspicionOutcomeSchema,
 } from '../state.ts';
 import {
   detailSchema,
   epochSchema,
-  GOVERNANCE_LEVEL,
   groupKeySchema,
   historyEvidenceSchema,
   offsetSchema,
@@ -156,7 +155,7 @@ function historyKeepTail(store: MutableMetadata, command: HistoryKeepTail): Resu
   changeRecord(store, record.id, (kept) => ({
     ...(hasRoom ? withStep(kept, step) : kept),
     tail: command.tail,
-    ...(store.featureLevel >= MORE_TAILS_LEVEL && { tailsKept: LIMITS.tailsKept }),
+    ...(!omittedTailsKept(store) && { tailsKept: LIMITS.tailsKept }),
   }));
   return accepted(null);
 }
@@ -180,7 +179,7 @@ function noteReposition(
 }
 
 export const HISTORY_COMMANDS = [
-  commandRule(noteRepositionSchema, noteReposition, 'nothing', { command: GOVERNANCE_LEVEL }),
+  commandRule(noteRepositionSchema, noteReposition, 'nothing'),
   commandRule(historyNoteSchema, historyNote, 'nothing'),
   commandRule(historyAddStepSchema, historyAddStep, 'nothing'),
   commandRule(historyKeepTailSchema, historyKeepTail, 'nothing'),

@@ -7,10 +7,10 @@ import type { GroupKey } from '../../primitives/identifiers.ts';
 import { groupsOf } from '../../primitives/queue-counts.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
+import { omittedLeftClusters } from '../earlier/rules.ts';
 import { topicKey } from '../queries.ts';
 import type { MetadataState, MutableMetadata, QueueChange, Topic } from '../state.ts';
 import { clusterNameSchema, groupKeySchema, type Replicated, topicNameSchema } from '../state-parts.ts';
-import { KEPT_CLOSINGS_LEVEL } from './kafka-notes.ts';
 
 type LeftClusters = NonNullable<Topic['leftClusters']>;
 
@@ -22,7 +22,7 @@ const marked = ({ leftClusters = [] }: Topic, keys: readonly GroupKey[], isClose
 
 /** Records the old side of a finished move. Leaving out removed clusters bounds the list by the limit on clusters. */
 export function afterMove(state: MetadataState, topic: Topic, { from, to }: QueueChange): Topic {
-  if (state.featureLevel < KEPT_CLOSINGS_LEVEL) return topic;
+  if (omittedLeftClusters(state)) return topic;
   const earlier = (topic.leftClusters ?? []).filter(({ external }) => !groupsOf(from, to).includes(external));
   const readers = (topic.readers ?? []).map(({ name }) => name);
   const left = { isClosed: true, ...(readers.length > 0 && { readers }) };
@@ -60,6 +60,4 @@ function noteLeft(
   return accepted(null);
 }
 
-export const LEFT_CLUSTER_COMMANDS = [
-  commandRule(noteLeftSchema, noteLeft, 'nothing', { command: KEPT_CLOSINGS_LEVEL }),
-] as const;
+export const LEFT_CLUSTER_COMMANDS = [commandRule(noteLeftSchema, noteLeft, 'nothing')] as const;

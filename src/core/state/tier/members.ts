@@ -44,9 +44,7 @@ function memberChange(store: MutableMetadata, command: MemberChange): Result<nul
   return accepted(null);
 }
 
-export const MEMBER_COMMANDS = [
-  commandRule(memberChangeSchema, memberChange, 'routes', { command: MEMBERS_LEVEL }),
-] as const;
+export const MEMBER_COMMANDS = [commandRule(memberChangeSchema, memberChange, 'routes')] as const;
 
 /** Whether the members were ever changed. From then on configuration files only say how to find the tier. */
 export const wereChanged = (members: Iterable<TierMember>): boolean =>

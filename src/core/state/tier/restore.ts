@@ -9,6 +9,7 @@ import { commandLine } from '../../primitives/command-line.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule, groupCommandRule } from '../command-rule.ts';
+import { ignoredRestoredEpoch } from '../earlier/rules.ts';
 import { refuseStale, requireGroup, withIncarnations } from '../groups/group-changes.ts';
 import { awaitsRestoredMaster } from '../queries.ts';
 import { changeBrokerSet, checkNewBroker, newBrokerSet } from '../rocketmq/broker-set-changes.ts';
@@ -24,18 +25,16 @@ import { checkSetName } from '../rocketmq/registration-rules.ts';
 import { closedIdcSchema } from '../site-moves/drill-state.ts';
 import { type MetadataState, type MutableMetadata, replicaIncarnationSchema } from '../state.ts';
 import {
-  BROKER_SETS_LEVEL,
   detailSchema,
   epochSchema,
   groupKeySchema,
   type Replicated,
-  ROTATIONS_LEVEL,
   siteNameSchema,
   textSchema,
   wallMsSchema,
 } from '../state-parts.ts';
 import { addChange, changeRecord, historyStep, withStep } from './history.ts';
-import { predecessorsSchema, SUCCESSION_LEVEL } from './succession-state.ts';
+import { predecessorsSchema } from './succession-state.ts';
 
 /**
  * The lowest Raft term that may be used after a restore. Servers refuse a leader whose term is below the newest
@@ -158,8 +157,7 @@ function restoreBrokerSet(
   const nextBrokerId = Math.max(set.nextBrokerId - 1, store.restoredEpoch, ...brokers.keys()) + 1;
   const unproven = {
     unproven: true,
-    ...(store.featureLevel >= SUCCESSION_LEVEL &&
-      store.restoredEpoch > 0 && { restoredEpoch: store.restoredEpoch }),
+    ...(!ignoredRestoredEpoch(store) && store.restoredEpoch > 0 && { restoredEpoch: store.restoredEpoch }),
     masterEpoch: Math.max(set.masterEpoch, command.masterEpoch),
     syncStateSetEpoch: Math.max(set.syncStateSetEpoch, command.syncStateSetEpoch),
   };
@@ -230,16 +228,10 @@ function restoreEvacuatedSet(
 }
 
 export const RESTORE_COMMANDS = [
-  commandRule(restoreBeginSchema, restoreBegin, 'routes', {
-    command: 2,
-    fields: { predecessors: SUCCESSION_LEVEL },
-  }),
-  groupCommandRule(restoreMasterSchema, restoreMaster, 'nothing', { command: 2 }),
-  commandRule(restoreBrokerSetSchema, restoreBrokerSet, 'nothing', {
-    command: 2,
-    fields: { uncleanElection: BROKER_SETS_LEVEL },
-  }),
-  commandRule(restoreIdcSchema, restoreIdc, 'nothing', { command: 2 }),
-  commandRule(restoreEvacuatedSchema, restoreEvacuated, 'nothing', { command: 2 }),
-  commandRule(restoreEvacuatedSetSchema, restoreEvacuatedSet, 'nothing', { command: ROTATIONS_LEVEL }),
+  commandRule(restoreBeginSchema, restoreBegin, 'routes'),
+  groupCommandRule(restoreMasterSchema, restoreMaster, 'nothing'),
+  commandRule(restoreBrokerSetSchema, restoreBrokerSet, 'nothing'),
+  commandRule(restoreIdcSchema, restoreIdc, 'nothing'),
+  commandRule(restoreEvacuatedSchema, restoreEvacuated, 'nothing'),
+  commandRule(restoreEvacuatedSetSchema, restoreEvacuatedSet, 'nothing'),
 ] as const;

@@ -10,7 +10,7 @@ import { commandRule } from '../command-rule.ts';
 import type { MetadataState, MutableMetadata } from '../state.ts';
 import { opaqueSchema, type Replicated, textSchema, wallMsSchema } from '../state-parts.ts';
 import { addChange } from './history.ts';
-import { RESUME_LEVEL, SUCCESSION_LEVEL, successorSchema, type TierRank } from './succession-state.ts';
+import { successorSchema, type TierRank } from './succession-state.ts';
 
 type Ranked = Pick<MetadataState, 'tierId' | 'predecessors' | 'restoredEpoch'>;
 
@@ -93,6 +93,6 @@ function resume(
 }
 
 export const SUCCESSION_COMMANDS = [
-  commandRule(noteSuccessorSchema, noteSuccessor, 'routes', { command: SUCCESSION_LEVEL }),
-  commandRule(resumeSchema, resume, 'routes', { command: RESUME_LEVEL }),
+  commandRule(noteSuccessorSchema, noteSuccessor, 'routes'),
+  commandRule(resumeSchema, resume, 'routes'),
 ] as const;

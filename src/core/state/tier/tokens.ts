@@ -7,11 +7,12 @@
  */
 
 import { z } from 'zod';
-import { ADMIN_GRANT, type Grant, isGroupOperator } from '../../access/roles.ts';
+import { ADMIN_GRANT, type Grant } from '../../access/roles.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { endRequestsOf } from '../applications/revoked-requests.ts';
 import { commandRule } from '../command-rule.ts';
+import { EARLIER_TOKENS, heldFewerTokens } from '../earlier/rules.ts';
 import {
   grantSchema,
   type MetadataState,
@@ -19,14 +20,7 @@ import {
   type OperatorToken,
   operatorTokenSchema,
 } from '../state.ts';
-import {
-  GOVERNANCE_LEVEL,
-  GRANTS_LEVEL,
-  opaqueSchema,
-  type Replicated,
-  textSchema,
-  wallMsSchema,
-} from '../state-parts.ts';
+import { GOVERNANCE_LEVEL, opaqueSchema, type Replicated, textSchema, wallMsSchema } from '../state-parts.ts';
 import { addChange } from './history.ts';
 
 /**
@@ -115,7 +109,7 @@ function tokenAdd(store: MutableMetadata, { token, recoveredBy }: Omit<TokenAdd,
   const { id, createdWallMs: wallMs } = token;
   if (store.tokens.has(id))
     return refused('duplicateName', `Token ${id} exists already.`, { field: 'token.id' });
-  const most = store.featureLevel >= ROLES_LEVEL ? LIMITS.operatorTokens : LIMITS.tokensWithoutRoles;
+  const most = heldFewerTokens(store) ? EARLIER_TOKENS : LIMITS.operatorTokens;
   if (store.tokens.size >= most && recoveredBy === undefined)
     return refused('limitReached', `The tier holds ${most} tokens already; revoke one.`);
   store.tokens.set(id, token);
@@ -183,24 +177,9 @@ function tokenRevoke(store: MutableMetadata, command: Replicated<typeof tokenRev
   return recorded(store, 'tokenRevoked', command);
 }
 
-const author = ROLES_LEVEL;
-
 export const TOKEN_COMMANDS = [
-  commandRule(tokenAddSchema, tokenAdd, 'nothing', {
-    fields: { 'token.grant': ROLES_LEVEL, recoveredBy: ROLES_LEVEL },
-  }),
-  commandRule(tokenIssueSchema, tokenIssue, 'nothing', {
-    command: 2,
-    fields: { author, grant: ROLES_LEVEL },
-    // An older node would take such a token for an operator's of the whole tier.
-    values: {
-      level: GRANTS_LEVEL,
-      beyond: ({ grant }) => (grant && isGroupOperator(grant) ? "an operator's scope" : null),
-    },
-  }),
-  commandRule(tokenRotateSchema, tokenRotate, 'nothing', {
-    command: 2,
-    fields: { author, expiresWallMs: ROLES_LEVEL },
-  }),
-  commandRule(tokenRevokeSchema, tokenRevoke, 'nothing', { command: 2, fields: { author } }),
+  commandRule(tokenAddSchema, tokenAdd, 'nothing'),
+  commandRule(tokenIssueSchema, tokenIssue, 'nothing'),
+  commandRule(tokenRotateSchema, tokenRotate, 'nothing'),
+  commandRule(tokenRevokeSchema, tokenRevoke, 'nothing'),
 ] as const;

@@ -9,6 +9,7 @@ import { commandFor } from '../../primitives/command-line.ts';
 import { countsOn, groupsOf, haveSame, isSameLayout, layoutText } from '../../primitives/queue-counts.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
+import { hadNoRecounts } from '../earlier/rules.ts';
 import { isManagedRedis, topicKey } from '../queries.ts';
 import {
   type MetadataState,
@@ -21,9 +22,7 @@ import {
   clusterNameSchema,
   countSchema,
   detailSchema,
-  GOVERNANCE_LEVEL,
   type Replicated,
-  TOPICS_LEVEL,
   textSchema,
   topicNameSchema,
   wallMsSchema,
@@ -108,7 +107,7 @@ function checkMove(state: MetadataState, topic: Topic, { from, to, isUnsafe }: Q
 export function isRecount(state: MetadataState, { queues, change }: Topic, to: Topic['queues']): boolean {
   const [source] = externalsOf(state, queues);
   const isSameCluster = source !== undefined && source === to[0]?.group;
-  return isSameCluster && change === undefined && state.featureLevel >= TOPICS_LEVEL;
+  return isSameCluster && change === undefined && !hadNoRecounts(state);
 }
 
 /** The topic in the first phase of a change, or why it cannot begin. The preview of a change calls this too. */
@@ -311,11 +310,9 @@ function note(store: MutableMetadata, command: Replicated<typeof noteSchema>): R
     : refused('stale', `The change of the queues of ${command.name} is no longer in that phase.`);
 }
 
-const level = { command: GOVERNANCE_LEVEL };
-
 export const QUEUE_CHANGE_COMMANDS = [
-  commandRule(beginSchema, begin, 'routes', level),
-  commandRule(abortSchema, abort, 'routes', level),
-  commandRule(advanceSchema, advance, 'routes', level),
-  commandRule(noteSchema, note, 'routes', level),
+  commandRule(beginSchema, begin, 'routes'),
+  commandRule(abortSchema, abort, 'routes'),
+  commandRule(advanceSchema, advance, 'routes'),
+  commandRule(noteSchema, note, 'routes'),
 ] as const;

@@ -17,20 +17,16 @@ import {
   topicSchema,
 } from '../state.ts';
 import {
-  CONSUMERS_LEVEL,
   clusterNameSchema,
   countSchema,
-  GOVERNANCE_LEVEL,
   type Replicated,
-  TOPICS_LEVEL,
   textSchema,
   topicNameSchema,
   wallMsSchema,
 } from '../state-parts.ts';
 import { checkExternal } from './external-clusters.ts';
-import { FORMER_QUEUES_LEVEL } from './former-queues.ts';
 import { addChange } from './history.ts';
-import { KAFKA_CLOSING_LEVEL, KEPT_CLOSINGS_LEVEL, kafkaNoteSchema } from './kafka-notes.ts';
+import { kafkaNoteSchema } from './kafka-notes.ts';
 import { differencesText, labelsPatchSchema, patched, unlessEmpty } from './patches.ts';
 import { writeStopChange, writeStopShape } from './write-stops.ts';
 
@@ -232,28 +228,11 @@ function noteOnKafka(store: MutableMetadata, command: Replicated<typeof noteOnKa
 }
 
 export const TOPIC_COMMANDS = [
-  commandRule(noteOnKafkaSchema, noteOnKafka, 'nothing', {
-    command: KAFKA_CLOSING_LEVEL,
-    fields: { 'note.isDenied': KEPT_CLOSINGS_LEVEL, 'note.closedId': KEPT_CLOSINGS_LEVEL },
-  }),
-  commandRule(stopWritesSchema, stopWrites, 'routes', { command: TOPICS_LEVEL }),
-  commandRule(noteBatchBytesSchema, noteBatchBytes, 'nothing', { command: TOPICS_LEVEL }),
-  commandRule(setReadersSchema, setReaders, 'routes', { command: GOVERNANCE_LEVEL }),
-  commandRule(topicAddSchema, topicAdd, 'routes', {
-    fields: {
-      'topic.retention': CONSUMERS_LEVEL,
-      'topic.change': GOVERNANCE_LEVEL,
-      'topic.readers': GOVERNANCE_LEVEL,
-      'topic.writeStop': TOPICS_LEVEL,
-      'topic.batchBytes': TOPICS_LEVEL,
-      'topic.kafkaNotes': KAFKA_CLOSING_LEVEL,
-      'topic.kafkaNotes.isDenied': KEPT_CLOSINGS_LEVEL,
-      'topic.kafkaNotes.closedId': KEPT_CLOSINGS_LEVEL,
-      'topic.leftClusters': KEPT_CLOSINGS_LEVEL,
-      'topic.leftGroups': FORMER_QUEUES_LEVEL,
-      'topic.completeSinceWallMs': FORMER_QUEUES_LEVEL,
-    },
-  }),
+  commandRule(noteOnKafkaSchema, noteOnKafka, 'nothing'),
+  commandRule(stopWritesSchema, stopWrites, 'routes'),
+  commandRule(noteBatchBytesSchema, noteBatchBytes, 'nothing'),
+  commandRule(setReadersSchema, setReaders, 'routes'),
+  commandRule(topicAddSchema, topicAdd, 'routes'),
   commandRule(topicRemoveSchema, topicRemove, 'routes'),
-  commandRule(topicSetSchema, topicSet, 'nothing', { command: CONSUMERS_LEVEL }),
+  commandRule(topicSetSchema, topicSet, 'nothing'),
 ] as const;

@@ -8,7 +8,7 @@ import type { Command } from '../../../../src/core/state/command.ts';
 import { decodeCommand, encodeCommand } from '../../../../src/core/state/command-codec.ts';
 import { restoreSnapshot } from '../../../../src/core/state/snapshot.ts';
 import type { MetadataState, MutableMetadata } from '../../../../src/core/state/state.ts';
-import { GOVERNANCE_LEVEL } from '../../../../src/core/state/state-parts.ts';
+import { FEATURE_LEVEL } from '../../../../src/core/state/state-parts.ts';
 import { silenceOf } from '../../../governance/applications/owner-fixture.ts';
 import { applyCommand } from '../apply-command.ts';
 import { assertBudgetHolds } from '../budget-walk.ts';
@@ -16,7 +16,7 @@ import { encodeSnapshot } from '../encoded-state.ts';
 import { bootstrap, contentOf, MAIN } from '../ledger.ts';
 import { applicationOf } from './application-fixture.ts';
 
-const START: readonly Command[] = [bootstrap, { type: 'tier.raiseLevel', level: GOVERNANCE_LEVEL }];
+const START: readonly Command[] = [bootstrap, { type: 'tier.raiseLevel', level: FEATURE_LEVEL }];
 
 const step = fc.record({
   act: fc.nat(7),

@@ -4,7 +4,6 @@ import { test } from 'node:test';
 import { clusterName, groupName } from '../../../../src/core/primitives/identifiers.ts';
 import { type SeededRandom, seededRandom } from '../../../../src/core/primitives/seeded-random.ts';
 import { finish } from '../../../../src/core/primitives/steps.ts';
-import { BROKER_NAMES_LEVEL } from '../../../../src/core/state/applications/transaction.ts';
 import { commandSchema } from '../../../../src/core/state/command.ts';
 import type { MetadataState } from '../../../../src/core/state/state.ts';
 import { FEATURE_LEVEL } from '../../../../src/core/state/state-parts.ts';
@@ -138,7 +137,7 @@ test('two owners never get a name at a broker that both can use', () => {
 test('the state of an earlier release takes such names, and each seed with one raises an alert', () => {
   const found: string[] = [];
   for (let seed = 1; seed <= SEEDS; seed += 1) {
-    const { shared, alerts } = play(seed, BROKER_NAMES_LEVEL - 1);
+    const { shared, alerts } = play(seed, 9);
     assert.ok(shared.length === 0 || alerts.length > 0, `seed ${seed} shares ${shared}`);
     found.push(...shared);
   }

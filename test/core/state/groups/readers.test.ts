@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkLevel } from '../../../../src/core/state/command.ts';
 import type { DeclaredReader } from '../../../../src/core/state/state.ts';
 import { addGroup, type CommandOf, currentMaster, ORDERS } from '../ledger.ts';
 
@@ -19,10 +18,9 @@ const set = (change: Partial<DeclaredReader> = {}): CommandOf<'reader.set'> => (
   by: 'ann',
   wallMs: 1,
 });
-const withReports = () => currentMaster().accept({ type: 'tier.raiseLevel', level: 3 }, set());
+const withReports = () => currentMaster().accept(set());
 
-test('a reader needs a finished upgrade, and an address of its own', () => {
-  assert.equal(checkLevel(set(), 2).ok, false);
+test('a reader needs an address of its own', () => {
   const changes = [
     { name: 'other' },
     { address: addGroup().replicas[0]?.endpoints.client ?? '' },

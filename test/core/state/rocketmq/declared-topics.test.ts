@@ -1,10 +1,8 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { clusterName } from '../../../../src/core/primitives/identifiers.ts';
-import { checkLevel } from '../../../../src/core/state/command.ts';
 import type { DeclaredTopic } from '../../../../src/core/state/rocketmq/broker-set-state.ts';
 import { restoreSnapshot } from '../../../../src/core/state/snapshot.ts';
-import { GOVERNANCE_LEVEL } from '../../../../src/core/state/state-parts.ts';
 import {
   AUTHOR,
   BROKER_A,
@@ -34,8 +32,7 @@ const set = (changes: Partial<CommandOf<'rocketmqTopic.set'>>) =>
 const { 'rocketmqTopic.remove': REMOVE, 'rocketmqTopic.noteRemoved': REMOVED } = everyBrokerSetCommand;
 const ORDERED = everyBrokerSetCommand['rocketmqTopic.noteOrdered'];
 
-test('a topic is declared once, with its rule, and only after the upgrade is finished', () => {
-  assert.equal(checkLevel(add('New'), GOVERNANCE_LEVEL - 1).ok, false);
+test('a topic is declared once, with its rule', () => {
   const ledger = registered().accept({ ...add('New'), near: 'prefer' });
   assert.deepEqual(ledger.store.declaredTopics.get('New'), declaredTopic('New'));
   assert.equal(ledger.store.topicNears.get('New'), 'prefer');

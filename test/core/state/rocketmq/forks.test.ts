@@ -1,6 +1,5 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PLUG_IN_LEVEL } from '../../../../src/core/state/rocketmq/broker-set-state.ts';
 import { restoreSnapshot } from '../../../../src/core/state/snapshot.ts';
 import {
   addressOf,
@@ -29,7 +28,6 @@ const verdict = (brokerId: number, tailBytes: bigint, keepsTail = false) =>
 const forked = (): Ledger =>
   new Ledger().accept(
     bootstrap,
-    { type: 'tier.raiseLevel', level: PLUG_IN_LEVEL },
     applyId(1),
     applyId(2),
     applyId(3),

@@ -2,12 +2,10 @@ import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
 import { clusterName } from '../../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../../src/core/primitives/limits.ts';
-import {
-  EARLIER_LIMITS,
-  EVERY_TOPIC,
-  REGISTRATIONS_LEVEL,
-} from '../../../../src/core/state/rocketmq/broker-set-state.ts';
+import { EARLIER_KEY_VALUE_LIMITS } from '../../../../src/core/state/earlier/rules.ts';
+import { EVERY_TOPIC } from '../../../../src/core/state/rocketmq/broker-set-state.ts';
 import { registrationStanding } from '../../../../src/core/state/rocketmq/registration-plan.ts';
+import { FEATURE_LEVEL } from '../../../../src/core/state/state-parts.ts';
 import {
   BROKER_A,
   BROKER_B,
@@ -105,10 +103,10 @@ describe('naming put key value', () => {
 
   test('namespaces and their keys are limited; what is there can still change', () => {
     for (const [level, limits] of [
-      [0, EARLIER_LIMITS],
-      [REGISTRATIONS_LEVEL, LIMITS],
+      [5, EARLIER_KEY_VALUE_LIMITS],
+      [FEATURE_LEVEL, LIMITS],
     ] as const) {
-      const ledger = new Ledger().accept({ type: 'tier.raiseLevel', level });
+      const ledger = new Ledger(level);
       const pairs = new Map(
         Array.from({ length: limits.keysPerNamespace - 1 }, (_, number) => [`${number}`, '']),
       );

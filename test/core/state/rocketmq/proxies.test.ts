@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { clusterName, groupKey, groupName, topicName } from '../../../../src/core/primitives/identifiers.ts';
 import { routeOf } from '../../../../src/core/routing/route.ts';
-import { TOPICS_LEVEL } from '../../../../src/core/state/state-parts.ts';
 import { AUTHOR, CLUSTER, IDC_A, registration } from '../broker-set-fixture.ts';
 import { bootstrap, Ledger } from '../ledger.ts';
 
@@ -16,8 +15,7 @@ const PROXIES = {
   ...AUTHOR,
 } as const;
 
-const registered = (): Ledger =>
-  new Ledger().accept(bootstrap, { type: 'tier.raiseLevel', level: TOPICS_LEVEL }, registration(1));
+const registered = (): Ledger => new Ledger().accept(bootstrap, registration(1));
 
 const route = ({ store }: Ledger, topic: string, cluster: string = CLUSTER) =>
   routeOf(

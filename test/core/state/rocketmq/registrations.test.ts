@@ -108,7 +108,7 @@ describe('registration set', () => {
 
   test('a wiped write permission outlasts new topics and another master, and ends when the master has restarted', () => {
     const wipe = { type: 'naming.setWritePermission', name: BROKER_A, permission: 'wiped' } as const;
-    const ledger = new Ledger().accept({ type: 'tier.raiseLevel', level: 6 });
+    const ledger = new Ledger();
     const mark = () => ledger.store.namedSets.get(BROKER_A)?.writePermission;
     const leaves = (number: number) =>
       ({ type: 'registration.remove', name: BROKER_A, address: addressOf(number) }) as const;

@@ -4,35 +4,17 @@ import { must } from '../../../../src/core/primitives/assert.ts';
 import { dateText, parseDate } from '../../../../src/core/primitives/calendar.ts';
 import { siteName } from '../../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../../src/core/primitives/limits.ts';
-import { checkLevel } from '../../../../src/core/state/command.ts';
 import type { Schedule, ScheduleRule } from '../../../../src/core/state/rotations/report-state.ts';
 import { dueWindow, nextWindows } from '../../../../src/core/state/rotations/windows.ts';
 import { restoreSnapshot } from '../../../../src/core/state/snapshot.ts';
-import { ROTATIONS_LEVEL } from '../../../../src/core/state/state-parts.ts';
 import { applyId, elect, IDC_A, IDC_B, registration } from '../broker-set-fixture.ts';
 import { encodeSnapshot } from '../encoded-state.ts';
-import { contentOf, currentMaster, drillBegin, drillNote, type Ledger, ORDERS } from '../ledger.ts';
-import { command, everyRotationCommand, NIGHTLY, ROTATION, scheduleRule, terms } from './rotation-fixture.ts';
+import { currentMaster, drillBegin, drillNote, type Ledger, ORDERS } from '../ledger.ts';
+import { command, NIGHTLY, ROTATION, scheduleRule, terms } from './rotation-fixture.ts';
 
-const upgraded = (): Ledger => currentMaster().accept({ type: 'tier.raiseLevel', level: ROTATIONS_LEVEL });
-const evacuating = (): Ledger => upgraded().accept(command('rotation.begin'), command('rotation.step'));
+const evacuating = (): Ledger => currentMaster().accept(command('rotation.begin'), command('rotation.step'));
 const reportOf = ({ store }: Ledger) => must(store.reports.at(-1), 'a report');
 const firstMove = drillNote({ drillId: `${ROTATION}-1` });
-
-test('nothing of rotations reaches the log or a snapshot before their level', () => {
-  for (const said of [
-    ...Object.values(everyRotationCommand),
-    drillNote({ heldMs: 1 }),
-    drillNote({ isBrokerSet: true }),
-  ])
-    assert.deepEqual(
-      [5, 6].map((level) => checkLevel(said, level).ok),
-      [false, true],
-      said.type,
-    );
-  const older = currentMaster().accept({ type: 'tier.raiseLevel', level: 5 }, drillBegin(), drillNote());
-  assert.doesNotMatch(contentOf(older.store), /report|schedules|evacuatedSets|rotation/i);
-});
 
 test('a snapshot holds a rotation in its middle, and a schedule', () => {
   const { store } = evacuating().accept(
@@ -45,7 +27,7 @@ test('a snapshot holds a rotation in its middle, and a schedule', () => {
 });
 
 test('a rotation needs open IDCs of the tier, and runs alone', () => {
-  const tier = upgraded();
+  const tier = currentMaster();
   tier.refuse(
     command('rotation.begin', { terms: terms({ idcs: [IDC_A, siteName('mars')] }) }),
     'unknownSite',
@@ -56,7 +38,7 @@ test('a rotation needs open IDCs of the tier, and runs alone', () => {
     'invalidRequest',
     'idcs.1',
   );
-  upgraded()
+  currentMaster()
     .accept(drillBegin({ idc: IDC_B }))
     .refuse(command('rotation.begin'), 'noActiveIdc');
   tier.accept(command('rotation.begin'));
@@ -91,7 +73,7 @@ test('an abort of a step’s drill ends the rotation where it is, with the IDC o
 });
 
 test('a window is taken once, under the schedule that the leader read, and no move begins after it', () => {
-  const tier = upgraded().accept(command('schedule.set'));
+  const tier = currentMaster().accept(command('schedule.set'));
   tier.refuse(command('schedule.run', { setWallMs: 0 }), 'staleEpoch');
   tier.accept(command('schedule.run'), command('rotation.step'), command('schedule.set'));
   tier.refuse({ ...firstMove, wallMs: 100_000 }, 'busy');
@@ -125,7 +107,7 @@ test('a planned election is called lossless only where the old master is of a re
     [479, 0n],
     [513, null],
   ] as const) {
-    const tier = upgraded().accept(
+    const tier = currentMaster().accept(
       applyId(1, { site: IDC_A }),
       applyId(2, { site: IDC_B }),
       elect(1, 0),

@@ -10,7 +10,7 @@ import {
 import { LIMITS } from '../../../../src/core/primitives/limits.ts';
 import { finish } from '../../../../src/core/primitives/steps.ts';
 import { StateBudget } from '../../../../src/core/state/budget.ts';
-import { type Command, checkLevel } from '../../../../src/core/state/command.ts';
+import type { Command } from '../../../../src/core/state/command.ts';
 import { restoreSnapshot } from '../../../../src/core/state/snapshot.ts';
 import { termsOf } from '../../../../src/core/state/tier/consumer-groups.ts';
 import { encodeSnapshot } from '../encoded-state.ts';
@@ -139,23 +139,6 @@ test('the first delay of a retry is never above the longest', () => {
   ledger.refuse({ ...set, retry: { firstRetryMs: 101 } }, 'invalidRequest', 'retry');
   assert.deepEqual(delaysAfter({ firstRetryMs: 900_000, longestRetryMs: null }), [900_000, 900_000]);
   assert.deepEqual(delaysAfter({ firstRetryMs: null }), [1_000, 300_000]);
-});
-
-test('nothing of it reaches the log or a snapshot before level 5', () => {
-  const fields = [{ author }, { topics: [] }, { pauses: [] }, { retry: {} }, { maxInFlight: 1 }];
-  const declarations = [
-    addTopic('paid', { retention: {} }),
-    ...fields.map((field) => ({ ...addBilling, ...field })),
-  ];
-  for (const command of [set, remove, pause, resume, refuse, setTopic, ...declarations])
-    assert.deepEqual(
-      [checkLevel(command, 4).ok, checkLevel(command, 5).ok],
-      [false, true],
-      JSON.stringify(command),
-    );
-  assert.ok(checkLevel(addBilling, 0).ok);
-  const { store } = declared(0).accept({ ...raise, level: 4 }, addTopic(), addBilling);
-  assert.doesNotMatch(contentOf(store), /refusesUndeclared|retention|pauses|retry|consumerGroupAdded/);
 });
 
 test('a node that starts from a snapshot goes on like its peers', () => {

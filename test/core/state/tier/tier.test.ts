@@ -3,6 +3,7 @@ import { describe, test } from 'node:test';
 import { must } from '../../../../src/core/primitives/assert.ts';
 import { nodeName, siteName } from '../../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../../src/core/primitives/limits.ts';
+import { EARLIER_TOKENS } from '../../../../src/core/state/earlier/rules.ts';
 import { bootstrap, type CommandOf, Ledger } from '../ledger.ts';
 
 describe('tier bootstrap', () => {
@@ -59,7 +60,7 @@ describe('token add', () => {
 
   test('tokens are limited', () => {
     for (const [ledger, limit] of [
-      [new Ledger(0), LIMITS.tokensWithoutRoles],
+      [new Ledger(0), EARLIER_TOKENS],
       [new Ledger(), LIMITS.operatorTokens],
     ] as const) {
       ledger.accept(bootstrap);

@@ -1,6 +1,4 @@
-import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { checkLevel } from '../../../../src/core/state/command.ts';
 import { bootstrap, Ledger } from '../ledger.ts';
 
 const FIRST = { id: bootstrap.token.id, sha256: bootstrap.token.sha256 };
@@ -24,9 +22,4 @@ test('a token has one name, and a name one token', () => {
   ledger.refuse({ ...issue, sha256: 'other' }, 'duplicateName', 'token.id');
   ledger.refuse({ ...rotate, sha256: ANN.sha256 }, 'duplicateName', 'token');
   for (const command of [rotate, revoke]) ledger.refuse({ ...command, id: 'nobody' }, 'unknownToken', 'name');
-});
-
-test('tokens do not change before the upgrade is finished', () => {
-  for (const command of [issue, rotate, revoke])
-    assert.deepEqual([checkLevel(command, 1).ok, checkLevel(command, 2).ok], [false, true]);
 });

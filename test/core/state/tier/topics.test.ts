@@ -3,6 +3,7 @@ import { describe, test } from 'node:test';
 import { must } from '../../../../src/core/primitives/assert.ts';
 import { clusterName, groupKey, groupName, topicName } from '../../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../../src/core/primitives/limits.ts';
+import { TRIMMING_LEVEL } from '../../../../src/core/state/earlier/stored-states.ts';
 import { retentionOf } from '../../../../src/core/state/tier/topics.ts';
 import {
   addGroup,
@@ -89,7 +90,6 @@ describe('topic remove', () => {
 });
 
 describe('retention', () => {
-  const raise = { type: 'tier.raiseLevel', level: 5 } as const;
   const change = {
     type: 'topic.set',
     cluster: MAIN,
@@ -100,7 +100,7 @@ describe('retention', () => {
   const retention = ({ store }: Ledger) => retentionOf(must(store.topics.get('main/created'), 'declared'));
 
   test('a change leaves alone what it does not name, and the history has what differs', () => {
-    const ledger = declared().accept(raise, addTopic('created', { retention: { maxAgeMs: 9, maxBytes: 7 } }));
+    const ledger = declared().accept(addTopic('created', { retention: { maxAgeMs: 9, maxBytes: 7 } }));
     assert.deepEqual(retention(ledger), { keepAcknowledgedMs: 600_000, maxAgeMs: 9, maxBytes: 7 });
     ledger.accept({ ...change, retention: { keepAcknowledgedMs: 0, maxAgeMs: null } }, change);
     assert.deepEqual(retention(ledger), { keepAcknowledgedMs: 0, maxAgeMs: null, maxBytes: 7 });
@@ -113,6 +113,7 @@ describe('retention', () => {
   });
 
   test('the command that starts trimming can keep the messages of all topics, and no later one', () => {
+    const raise = { type: 'tier.raiseLevel', level: TRIMMING_LEVEL } as const;
     const keeping = { ...raise, keepAcknowledgedMs: 5 };
     const ledger = declared().accept(addTopic(), keeping, keeping);
     assert.equal(retention(ledger).keepAcknowledgedMs, 5);
