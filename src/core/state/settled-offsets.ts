@@ -5,9 +5,6 @@ import { BITMAP_OFFSETS, type OffsetSet, withOffsets } from '../primitives/offse
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import { countSchema } from './state-parts.ts';
 
-/** From this feature level on, a command adds offsets to a record instead of replacing it, and a record can have bitmaps. */
-export const SETTLED_OFFSETS_LEVEL = 10;
-
 export const rangesSchema = z.array(z.tuple([countSchema, countSchema])).max(LIMITS.settledLetterRanges);
 
 export const offsetSetShape = {
@@ -32,19 +29,15 @@ export const addedOffsetsShape = {
   oldest: countSchema,
 };
 
-/** Adds the offsets, or refuses if the record cannot hold them at this feature level. */
+/** Adds the offsets, or refuses if the record cannot hold them. */
 export function withSettled(
   settled: OffsetSet,
   { offsets, oldest }: { readonly offsets: readonly number[]; readonly oldest: number },
-  featureLevel: number,
 ): Result<OffsetSet> {
   const united = withOffsets(settled, offsets, oldest);
-  const hasBitmaps = featureLevel >= SETTLED_OFFSETS_LEVEL;
-  if ((united.bitmaps?.length ?? 0) <= (hasBitmaps ? LIMITS.settledLetterBitmaps : 0))
-    return accepted(united);
-  const orUpgrade = hasBitmaps ? '' : ', or run `pollux tier upgrade finish`';
+  if ((united.bitmaps?.length ?? 0) <= LIMITS.settledLetterBitmaps) return accepted(united);
   return refused(
     'limitReached',
-    `The tier cannot remember more gaps between the resent or dropped letters of this consumer group. Resend or drop the oldest letters first, also those of the group's other topics${orUpgrade}.`,
+    "The tier cannot remember more gaps between the resent or dropped letters of this consumer group. Resend or drop the oldest letters first, also those of the group's other topics.",
   );
 }

@@ -41,8 +41,6 @@ export const GRANTS_LEVEL = 8;
 export const GOVERNANCE_LEVEL = 7;
 /** The feature level that adds client sessions, settings of consumer groups, and the trimming of Streams. */
 export const CONSUMERS_LEVEL = 5;
-/** The feature level that adds rotations, their schedules, drill reports, and drills that move RocketMQ masters. */
-export const ROTATIONS_LEVEL = 6;
 /** The feature level that adds forwarded broker heartbeats, unclean elections, and removing a set with a master. */
 export const BROKER_SETS_LEVEL = 6;
 

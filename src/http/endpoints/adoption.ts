@@ -6,7 +6,6 @@ import type { SentinelPort } from '../../core/adoption/sentinel-port.ts';
 import { DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
 import { clusterName, groupKey, groupName, siteName } from '../../core/primitives/identifiers.ts';
 import { accepted } from '../../core/primitives/refusal.ts';
-import { checkUsersIn } from '../../core/state/groups/releases.ts';
 import { type HttpListenerPorts, serveBody } from '../endpoint.ts';
 import { sealerOf } from './group-access.ts';
 import { planView } from './groups.ts';
@@ -31,8 +30,6 @@ export const sentinelMasters = serveBody(ENDPOINTS.sentinelMasters, async ({ bod
 });
 
 export const groupAdopt = serveBody(ENDPOINTS.groupAdopt, async ({ query, body, by, ports }) => {
-  const known = checkUsersIn(ports.nodeApi.state(), body.usersIn);
-  if (!known.ok) return known;
   const { sentinel, master, name, sites, plan: planOnly, alignSettings, access, ...terms } = body;
   const seal = sealerOf(ports, access);
   if (!seal.ok) return seal;

@@ -36,7 +36,6 @@ import { accepted, type Result, refused } from '../../core/primitives/refusal.ts
 import type { ServerInspection } from '../../core/promotion/control.ts';
 import { publishedWaitCount, timeFenceOf } from '../../core/promotion/write-rule.ts';
 import { type WriteTerms, writeTermsOf } from '../../core/routing/route.ts';
-import { checkUsersIn } from '../../core/state/groups/releases.ts';
 import { changeOf, settingsOf } from '../../core/state/groups/settings.ts';
 import { activeSyncSet, isAutomaticStopped, masterOf } from '../../core/state/queries.ts';
 import type { BrokerGroup, GroupPhase, MetadataState, Replica } from '../../core/state/state.ts';
@@ -313,8 +312,6 @@ export const groupGet = serve(ENDPOINTS.groupGet, ({ parameters, query, ports: {
 export const groupAdd = serveBody(ENDPOINTS.groupAdd, async ({ query, body, by, ports }) => {
   const declaration = declarationOf(query.cluster, body);
   if (!declaration.ok) return declaration;
-  const known = checkUsersIn(ports.nodeApi.state(), body.usersIn);
-  if (!known.ok) return known;
   const seal = sealerOf(ports, body.access);
   if (!seal.ok) return seal;
   if (seal.value !== undefined && body.kind !== 'redis')

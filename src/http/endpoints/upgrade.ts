@@ -28,7 +28,7 @@ const SERVERS_NAMED = 10;
 
 function afterFinish(state: MetadataState): string {
   const left = [...state.groups.values()].flatMap((group) =>
-    withOlderFiles(state, group).map(({ id }) => `${id} of ${group.key}`),
+    withOlderFiles(group).map(({ id }) => `${id} of ${group.key}`),
   );
   if (left.length === 0) return 'Nothing: all features of this release are enabled.';
   return (

@@ -246,11 +246,6 @@ export const everyBrokerSetCommand: {
     by: 'ann',
     wallMs: 1,
   },
-  'rocketmqTopic.noteSettled': {
-    type: 'rocketmqTopic.noteSettled',
-    settled: { set: BROKER_A, consumerGroup: 'billing', ranges: [[0, 2]], lastStoredWallMs: 1 },
-    former: null,
-  },
   'rocketmqTopic.addSettled': {
     type: 'rocketmqTopic.addSettled',
     set: BROKER_A,

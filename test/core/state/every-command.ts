@@ -469,6 +469,11 @@ export const everyCommand: { readonly [Type in Command['type']]: Extract<Command
     by: 'anna',
     wallMs: 1_000,
   },
+  'rocketmqTopic.noteSettled': {
+    type: 'rocketmqTopic.noteSettled',
+    settled: { set: BROKER_A, consumerGroup: 'billing', ranges: [[0, 2]], lastStoredWallMs: 1 },
+    former: null,
+  },
   'externalCluster.noteSettled': {
     type: 'externalCluster.noteSettled',
     key: groupKey(ofBilling.cluster, groupName('events')),

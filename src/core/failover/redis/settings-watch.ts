@@ -125,7 +125,7 @@ function nextFileToRenew(
   run: GroupRun,
   now: Instant,
 ): ReplicaId | null {
-  const older = withOlderFiles(context.state(), group)
+  const older = withOlderFiles(group)
     .map(({ id }) => id)
     .concat(usersRunOf(run).unsaved)
     .filter((id) => id !== group.master);
@@ -217,7 +217,7 @@ export function serverChecked(
   const watch = serverWatchesOf(run).get(replica);
   if (watch?.incarnation !== action.expectedIncarnation) return;
   fileAttempted(run, replica, action, check.fileWritten, now);
-  const isOlder = withOlderFiles(context.state(), group).some(({ id }) => id === replica);
+  const isOlder = withOlderFiles(group).some(({ id }) => id === replica);
   // If another command is pending, this note is skipped, and the file is written once more later.
   if (check.fileWritten && isOlder && !context.awaitsProposal(run, now))
     context.propose(run, { type: 'group.noteAccounts', key: group.key, replica, version: OWN_ACCOUNTS }, now);

@@ -10,9 +10,6 @@ import {
 } from '../state-parts.ts';
 import { serviceSchema } from './service.ts';
 
-/** The feature level that adds transactions, approved grants, declared broadcasting, and the end of a revoked token's requests. */
-export const APPLY_LEVEL = 9;
-
 /** Null switches the alert off. An absent bound is inherited: from the application, and then from its class. */
 const bound = z.number().min(0).nullable().optional();
 

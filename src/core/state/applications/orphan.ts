@@ -3,9 +3,6 @@ import { z } from 'zod';
 import { clusterNameSchema, type Replicated, textSchema } from '../state-parts.ts';
 import { applicationSchema } from './application.ts';
 
-/** From this feature level on, a topic that loses its owner keeps its grants, and does not become open to everybody. */
-export const ORPHANS_LEVEL = 9;
-
 export const orphanSchema = z.strictObject({
   cluster: clusterNameSchema,
   name: textSchema,

@@ -76,9 +76,6 @@ const transactionSchema = z.strictObject({
   allowsCollisions: z.literal(true).optional(),
 });
 
-/** The feature level from which the state refuses declarations whose names collide at a broker. */
-export const BROKER_NAMES_LEVEL = 10;
-
 export const isApplyCommand = (command: { readonly type: string }): command is ApplyCommand =>
   APPLY_COMMAND_TYPES.some((type) => type === command.type);
 

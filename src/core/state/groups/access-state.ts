@@ -4,9 +4,7 @@
  */
 import { z } from 'zod';
 import { LIMITS } from '../../primitives/limits.ts';
-import { GOVERNANCE_LEVEL, opaqueSchema, type Replicated } from '../state-parts.ts';
-
-export const ACCESS_LEVEL = GOVERNANCE_LEVEL;
+import { opaqueSchema, type Replicated } from '../state-parts.ts';
 
 const pemSchema = z.string().max(LIMITS.pemCharacters);
 const sealedSchema = z.string().max(2 * LIMITS.pemCharacters);

@@ -33,8 +33,6 @@ import type { UserRecord } from './user-record.ts';
 export type AccountsVersion = Replicated<typeof accountsVersionSchema>;
 export const SHARED_ACCOUNTS = 1;
 export const OWN_ACCOUNTS = 2;
-/** From this feature level on, each server stores an identity that proves which tier and group manage it. */
-export const IDENTITY_LEVEL = 3;
 
 /**
  * For this long after `group add`, the adoption may use the operator's login. The `group add` command waits half as
@@ -92,9 +90,6 @@ export type ServerAccounts = {
   /** Tells a node of 0.6.0 that carries out the action that it may create an administrator. */
   readonly keepsAdministrator?: boolean | undefined;
 };
-
-export const accountsVersionOf = (state: Pick<MetadataState, 'featureLevel'>): AccountsVersion =>
-  sharedAccounts(state) ? SHARED_ACCOUNTS : OWN_ACCOUNTS;
 
 export const fileVersionOf = (replica: Replica): AccountsVersion =>
   replica.accountsVersion ?? SHARED_ACCOUNTS;
@@ -167,7 +162,7 @@ export function accountsOf(state: MetadataState, group: BrokerGroup | null, id: 
 }
 
 /** The servers whose files still hold older accounts than the tier uses. */
-export const withOlderFiles = (state: MetadataState, group: BrokerGroup): readonly Replica[] =>
+export const withOlderFiles = (group: BrokerGroup): readonly Replica[] =>
   group.kind !== 'redis' || group.watchOnly
     ? []
     : group.replicas.filter((replica) => fileVersionOf(replica) < OWN_ACCOUNTS);

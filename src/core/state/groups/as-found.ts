@@ -6,7 +6,6 @@ import { z } from 'zod';
 import { LIMITS } from '../../primitives/limits.ts';
 import { incarnationSchema, opaqueSchema, type Replicated, replicaIdSchema } from '../state-parts.ts';
 
-export const AS_FOUND_LEVEL = 3;
 /**
  * The limit for one server's record as JSON, chosen so that the records of the largest group fit into one
  * command.

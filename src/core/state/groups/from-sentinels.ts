@@ -15,7 +15,6 @@ import {
 import { groupAccessSchema } from './access-state.ts';
 import { groupSettingsShape } from './settings.ts';
 
-export const FROM_SENTINELS_LEVEL = 4;
 const SETTINGS_PER_SENTINEL = 8;
 
 export const fromSentinelsSchema = z.strictObject({

@@ -10,8 +10,6 @@ import type { BrokerGroup, MutableMetadata } from '../state.ts';
 import { groupKeySchema, type Replicated, textSchema } from '../state-parts.ts';
 import { requireGroup } from './group-changes.ts';
 
-export const LOST_USERS_LEVEL = 9;
-
 export function withLostUsers(group: BrokerGroup, names: readonly string[]): BrokerGroup {
   const { lostUsers: _former, ...rest } = group;
   return names.length === 0 ? rest : { ...rest, lostUsers: names.slice(-LIMITS.usersPerGroup) };

@@ -20,8 +20,6 @@ import { addChange } from '../tier/history.ts';
 import { addressesOf } from './declare.ts';
 import { requireGroup } from './group-changes.ts';
 
-export const READERS_LEVEL = 3;
-
 /**
  * The prefixes of readers' ACL users. Only `pollux-reader-` users may replicate, so fencing a server can tell by
  * the name alone which users to delete.

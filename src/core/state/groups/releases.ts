@@ -18,7 +18,6 @@ import {
   wallMsSchema,
 } from '../state-parts.ts';
 import {
-  AS_FOUND_LEVEL,
   type IncludedUsers,
   includedUsersSchema,
   type ServerAsFound,
@@ -45,18 +44,6 @@ export function usersInOf(group: BrokerGroup, id: ReplicaId): UsersIn | 'unknown
   const included = includedUsersOf(group, id);
   return group.usersIn ?? (included !== 'all' && included?.length === 0 ? 'main-file' : 'unknown');
 }
-
-/** Refuses `usersIn` until the upgrade is finished, because a leader of an older version would ignore it. */
-export const checkUsersIn = (state: MetadataState, usersIn: UsersIn | undefined): Result<null> =>
-  usersIn === undefined || state.featureLevel >= AS_FOUND_LEVEL
-    ? accepted(null)
-    : refused(
-        'upgradeUnfinished',
-        'Run `pollux tier upgrade finish` before you say where users are declared.',
-        {
-          field: 'usersIn',
-        },
-      );
 
 export const notGivenBack = ({ group, givenBack }: GroupRelease): readonly Replica[] =>
   group.replicas.filter(({ id }) => !givenBack.some(({ replica }) => replica === id));

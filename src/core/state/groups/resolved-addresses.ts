@@ -14,8 +14,6 @@ import { type MutableMetadata, type Replica, resolvedAddressSchema } from '../st
 import { groupKeySchema, type Replicated, replicaIdSchema } from '../state-parts.ts';
 import { refuseUnknownReplica, requireGroup } from './group-changes.ts';
 
-export const RESOLVED_ADDRESSES_LEVEL = 9;
-
 /**
  * Returns the IP address from which slaves replicate this server. Returns null unless the address was resolved for the
  * server's current process, because a new process, such as a new pod, may have another address.

@@ -13,9 +13,6 @@ import {
   replicaIdSchema,
 } from '../state-parts.ts';
 
-/** The feature level that adds the group fields `checkpoint` and `retained`. */
-export const RESTARTS_LEVEL = 3;
-
 const byteRangeSchema = z.strictObject({ least: z.int(), most: z.int() });
 export type ByteRange = Replicated<typeof byteRangeSchema>;
 

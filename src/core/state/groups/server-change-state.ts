@@ -11,8 +11,6 @@ import { releaseOrderSchema } from './control-by-file.ts';
 import { settingValuesSchema } from './server-notes-state.ts';
 import { serverUsersSchema } from './user-record.ts';
 
-export const SERVER_CHANGES_LEVEL = 4;
-
 /** The fields of a replica that say whether it is being added, removed or drained. */
 export const replicaMarksShape = {
   /** Set until a new replica has caught up in the sync set. The replica that it `replaces` then leaves. */

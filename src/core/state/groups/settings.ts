@@ -5,7 +5,6 @@
  */
 import { z } from 'zod';
 import { DEFAULT_BUSY_TIMEOUT_MS, GROUP_DEFAULTS, LIMITS } from '../../primitives/limits.ts';
-import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { detectionMsSchema, onShortageSchema, type Replicated } from '../state-parts.ts';
 import { usersInSchema } from './as-found.ts';
 
@@ -80,18 +79,6 @@ export function busyTimeoutOf({
     hurriesWhenGone: !isChosen,
   };
 }
-
-/** Refuses a busy timeout until the upgrade is finished, because a leader of an older release does not know it. */
-export const checkBusyTimeout = (featureLevel: number, patienceMs: number | undefined): Result<null> =>
-  patienceMs === undefined || featureLevel >= BUSY_TIMEOUT_LEVEL
-    ? accepted(null)
-    : refused(
-        'upgradeUnfinished',
-        'Run `pollux tier upgrade finish` before you give a group a busy timeout.',
-        {
-          field: 'patienceMs',
-        },
-      );
 
 const names = groupSettingsSchema.keyof().options;
 

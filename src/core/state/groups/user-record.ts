@@ -16,7 +16,6 @@ import {
   wallMsSchema,
 } from '../state-parts.ts';
 
-export const USERS_LEVEL = 3;
 /** Stands in place of the hashes of a user that accepts every password. */
 export const ANY_PASSWORD = 'nopass';
 /** Stands in place of the rights of a user that does not exist. */

@@ -40,9 +40,6 @@ export const PLUG_IN_LEVEL = 10;
 /** The feature level from which the tier keeps each set's floor, and records which epochs are unclean. */
 export const FLOOR_LEVEL = 11;
 
-/** The feature level from which the tier records what a broker would lack as the master. */
-export const READINESS_LEVEL = 11;
-
 /** A Java `int`, as RocketMQ's protocol carries it. */
 const javaIntSchema = z
   .int()

@@ -7,7 +7,7 @@ import { endOf, NO_OFFSETS } from '../../primitives/offset-sets.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { checkLabels } from '../clusters.ts';
 import { commandRule } from '../command-rule.ts';
-import { addedOffsetsShape, rangesSchema, withSettled } from '../settled-offsets.ts';
+import { addedOffsetsShape, withSettled } from '../settled-offsets.ts';
 import type { MetadataState, MutableMetadata } from '../state.ts';
 import { groupNameSchema, type Replicated, textSchema, wallMsSchema } from '../state-parts.ts';
 import { addChange } from '../tier/history.ts';
@@ -17,7 +17,6 @@ import {
   type DeclaredTopic,
   declaredTopicSchema,
   rocketmqTopicSchema,
-  settledLettersSchema,
   topicNearSchema,
 } from './broker-set-state.ts';
 import { namingDeleteTopic, namingSetTopicNear } from './names.ts';
@@ -163,25 +162,6 @@ function stopWrites(store: MutableMetadata, command: Replicated<typeof stopWrite
   return accepted(null);
 }
 
-/** Below `SETTLED_OFFSETS_LEVEL`: replaces the record of a dead-letter queue, if its ranges are still the `former` ones. */
-const noteSettledSchema = z.strictObject({
-  type: z.literal('rocketmqTopic.noteSettled'),
-  settled: settledLettersSchema.omit({ bitmaps: true }).extend({ ranges: rangesSchema.min(1) }),
-  former: rangesSchema.min(1).nullable(),
-});
-
-function noteSettled(
-  store: MutableMetadata,
-  { settled, former }: Replicated<typeof noteSettledSchema>,
-): Result<null> {
-  const key = `${settled.set}/${settled.consumerGroup}`;
-  const record = store.settledLetters.get(key);
-  if (String(record?.ranges ?? null) !== String(former) || record?.bitmaps !== undefined)
-    return refused('busy', 'Another request has changed these dead letters at the same time.');
-  store.settledLetters.set(key, settled);
-  return accepted(null);
-}
-
 /** Adds to the record of a dead-letter queue, so that concurrent requests do not conflict. */
 const addSettledSchema = z.strictObject({
   type: z.literal('rocketmqTopic.addSettled'),
@@ -199,7 +179,7 @@ function addSettled(store: MutableMetadata, command: Replicated<typeof addSettle
   const key = `${set}/${consumerGroup}`;
   const found = store.settledLetters.get(key);
   const record = found?.lastStoredWallMs === voidWallMs ? undefined : found;
-  const united = withSettled(record ?? NO_OFFSETS, command, store.featureLevel);
+  const united = withSettled(record ?? NO_OFFSETS, command);
   if (!united.ok) return united;
   const { lastStoredWallMs } =
     record !== undefined && endOf(record) > Math.max(...offsets) ? record : command;
@@ -286,7 +266,6 @@ export const DECLARED_TOPIC_COMMANDS = [
   commandRule(setSchema, set, 'routes'),
   commandRule(stopWritesSchema, stopWrites, 'routes'),
   commandRule(addSettledSchema, addSettled, 'nothing'),
-  commandRule(noteSettledSchema, noteSettled, 'nothing'),
   commandRule(removeSchema, remove, 'routes'),
   commandRule(noteRemovedSchema, noteRemoved, 'nothing'),
   commandRule(noteOrderedSchema, noteOrdered, 'nothing'),

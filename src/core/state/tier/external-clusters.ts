@@ -14,7 +14,7 @@ import type { ExternalCluster } from '../state.ts';
 import { externalClusterSchema, type MetadataState, type MutableMetadata, type Topic } from '../state.ts';
 import { groupKeySchema, type Replicated, textSchema, wallMsSchema } from '../state-parts.ts';
 import { addChange } from './history.ts';
-import { type SettledOnKafka, settledOnKafkaSchema } from './kafka-notes.ts';
+import type { SettledOnKafka } from './kafka-notes.ts';
 
 /** The keys of the external clusters among these queues. */
 export const externalsOf = (
@@ -123,7 +123,7 @@ export const settledOnKafka = (
   external.settledLetters?.find((one) => one.consumerGroup === consumerGroup && one.topicId === topicId) ??
   NO_OFFSETS;
 
-function saveSettled(
+export function saveSettled(
   store: MutableMetadata,
   external: ExternalCluster,
   settled: SettledOnKafka,
@@ -139,29 +139,6 @@ function saveSettled(
   return accepted(null);
 }
 
-/** Below `SETTLED_OFFSETS_LEVEL`: replaces a consumer group's settled letters, if its ranges are still the `former` ones. */
-const noteSettledSchema = z.strictObject({
-  type: z.literal('externalCluster.noteSettled'),
-  key: groupKeySchema,
-  settled: settledOnKafkaSchema.omit({ bitmaps: true }),
-  former: settledOnKafkaSchema.shape.ranges,
-});
-
-function noteSettled(
-  store: MutableMetadata,
-  { key, settled, former }: Replicated<typeof noteSettledSchema>,
-): Result<null> {
-  const external = store.externalClusters.get(key);
-  if (external === undefined) return refused('unknownGroup', `No external cluster ${key} is declared.`);
-  const { ranges, bitmaps } = settledOnKafka(external, settled.consumerGroup, settled.topicId);
-  if (ranges.join() !== former.join() || bitmaps !== undefined)
-    return refused(
-      'stale',
-      `Another request has just resent or dropped letters of ${settled.consumerGroup}.`,
-    );
-  return saveSettled(store, external, settled);
-}
-
 /** Adds to a consumer group's settled letters, so that concurrent requests do not conflict. */
 const addSettledSchema = z.strictObject({
   type: z.literal('externalCluster.addSettled'),
@@ -175,13 +152,12 @@ function addSettled(store: MutableMetadata, command: Replicated<typeof addSettle
   const { key, consumerGroup, topicId } = command;
   const external = store.externalClusters.get(key);
   if (external === undefined) return refused('unknownGroup', `No external cluster ${key} is declared.`);
-  const united = withSettled(settledOnKafka(external, consumerGroup, topicId), command, store.featureLevel);
+  const united = withSettled(settledOnKafka(external, consumerGroup, topicId), command);
   return united.ok ? saveSettled(store, external, { consumerGroup, topicId, ...united.value }) : united;
 }
 
 export const EXTERNAL_CLUSTER_COMMANDS = [
   commandRule(setSchema, set, 'routes'),
-  commandRule(noteSettledSchema, noteSettled, 'nothing'),
   commandRule(addSettledSchema, addSettled, 'nothing'),
   commandRule(removeSchema, remove, 'nothing'),
 ] as const;

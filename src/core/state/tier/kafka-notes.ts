@@ -3,14 +3,6 @@ import { z } from 'zod';
 import { offsetSetShape } from '../settled-offsets.ts';
 import { groupKeySchema, type Replicated, textSchema } from '../state-parts.ts';
 
-/**
- * From this feature level on, the tier stores notes about Kafka topics, and closes such topics to writes in ways that
- * pollux 0.3.0 could not undo.
- */
-export const KAFKA_CLOSING_LEVEL = 9;
-/** From this feature level on, the tier stores which ACLs it has created, and which clusters a topic has left. */
-export const KEPT_CLOSINGS_LEVEL = 10;
-
 export const kafkaNoteSchema = z.strictObject({
   external: groupKeySchema,
   /**
@@ -36,9 +28,6 @@ export const kafkaNoteSchema = z.strictObject({
   closedId: textSchema.optional(),
 });
 export type KafkaNote = Replicated<typeof kafkaNoteSchema>;
-
-/** From this feature level on, dead letters on Kafka can be resent and dropped. */
-export const KAFKA_SETTLING_LEVEL = 9;
 
 /**
  * The dead letters of a consumer group that were resent or dropped. The tier stores their offsets, because Kafka cannot

@@ -11,10 +11,8 @@ import {
   type TierMember,
   tierMemberSchema,
 } from '../state.ts';
-import { detailSchema, GOVERNANCE_LEVEL, type Replicated, textSchema, wallMsSchema } from '../state-parts.ts';
+import { detailSchema, type Replicated, textSchema, wallMsSchema } from '../state-parts.ts';
 import { addChange } from './history.ts';
-
-export const MEMBERS_LEVEL = GOVERNANCE_LEVEL;
 
 /**
  * Names all nodes of the tier from now on. Raft uses the list as soon as the command is in a log, so the rule must never

@@ -4,8 +4,6 @@ import { LIMITS } from '../../primitives/limits.ts';
 import { epochSchema, opaqueSchema, type Replicated } from '../state-parts.ts';
 
 export const SUCCESSION_LEVEL = 10;
-/** From this feature level on, a successor's mark costs only its server's group, and a stopped tier can be resumed. */
-export const RESUME_LEVEL = 11;
 
 /** The ids of the tiers that a tier descends from, oldest first. */
 export const predecessorsSchema = z.array(opaqueSchema).max(LIMITS.predecessors);

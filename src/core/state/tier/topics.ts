@@ -18,7 +18,6 @@ import {
 } from '../state.ts';
 import {
   clusterNameSchema,
-  countSchema,
   type Replicated,
   textSchema,
   topicNameSchema,
@@ -167,7 +166,7 @@ const setReadersSchema = topicRemoveSchema.extend({
 });
 
 /** Stores what the leader has found or done at the topic's brokers. That is no operator's change, so the history omits it. */
-function noteOnTopic(
+export function noteOnTopic(
   store: MutableMetadata,
   { cluster, name }: Pick<Topic, 'cluster' | 'name'>,
   noted: Pick<Topic, 'readers' | 'batchBytes' | 'kafkaNotes'>,
@@ -202,17 +201,6 @@ function stopWrites(store: MutableMetadata, command: Replicated<typeof stopWrite
   return accepted(null);
 }
 
-/** At feature level 8, a topic on Kafka is closed with `max.message.bytes=0`. This keeps the former value. */
-const noteBatchBytesSchema = topicRemoveSchema.extend({
-  type: z.literal('topic.noteBatchBytes'),
-  batchBytes: countSchema,
-});
-
-const noteBatchBytes = (
-  store: MutableMetadata,
-  command: Replicated<typeof noteBatchBytesSchema>,
-): Result<null> => noteOnTopic(store, command, { batchBytes: command.batchBytes });
-
 /** Changes the given fields of the topic's note about one Kafka cluster. */
 const noteOnKafkaSchema = topicRemoveSchema.extend({
   type: z.literal('topic.noteOnKafka'),
@@ -230,7 +218,6 @@ function noteOnKafka(store: MutableMetadata, command: Replicated<typeof noteOnKa
 export const TOPIC_COMMANDS = [
   commandRule(noteOnKafkaSchema, noteOnKafka, 'nothing'),
   commandRule(stopWritesSchema, stopWrites, 'routes'),
-  commandRule(noteBatchBytesSchema, noteBatchBytes, 'nothing'),
   commandRule(setReadersSchema, setReaders, 'routes'),
   commandRule(topicAddSchema, topicAdd, 'routes'),
   commandRule(topicRemoveSchema, topicRemove, 'routes'),

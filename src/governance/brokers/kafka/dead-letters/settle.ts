@@ -3,7 +3,6 @@
 import { accepted, type Result, refused } from '../../../../core/primitives/refusal.ts';
 import type { Command } from '../../../../core/state/command.ts';
 import { withSettled } from '../../../../core/state/settled-offsets.ts';
-import { FEATURE_LEVEL } from '../../../../core/state/state-parts.ts';
 import type { SettleAction } from '../../../topics/messages/dead-letters.ts';
 import type { Counted } from '../../../topics/messages/views.ts';
 import { refuseUnknownLetter, settleByPlace } from '../../dead-letters.ts';
@@ -52,7 +51,7 @@ function settlingCommandOf(
   const { topicId, oldest, settled } = log;
   const { key } = here.external;
   const added = { offsets: ids.map(offsetOf), oldest };
-  const united = withSettled(settled, added, FEATURE_LEVEL);
+  const united = withSettled(settled, added);
   if (!united.ok) return united;
   return accepted({ type: 'externalCluster.addSettled', key, consumerGroup, topicId, ...added });
 }

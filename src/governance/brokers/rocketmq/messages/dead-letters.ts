@@ -12,7 +12,6 @@ import type { Command } from '../../../../core/state/command.ts';
 import type { SettledLetters } from '../../../../core/state/rocketmq/broker-set-state.ts';
 import { DEAD_LETTER_PREFIX, popRetryTopics } from '../../../../core/state/rocketmq/topic-queries.ts';
 import { withSettled } from '../../../../core/state/settled-offsets.ts';
-import { FEATURE_LEVEL } from '../../../../core/state/state-parts.ts';
 import type { TopicPlace } from '../../../../core/state/topic-view.ts';
 import type { StoredMessage } from '../../../../rocketmq/wire/messages/stored.ts';
 import type {
@@ -76,7 +75,7 @@ function settlingCommandOf(
   letters: readonly StoredMessage[],
 ): Result<Command> {
   const added = { offsets: letters.map(({ queueOffset }) => queueOffset), oldest: minOffset };
-  const united = withSettled(settled, added, FEATURE_LEVEL);
+  const united = withSettled(settled, added);
   if (!united.ok) return united;
   const lastOffset = Math.max(...added.offsets);
   return accepted({
