@@ -105,7 +105,8 @@ export function planRecovery(log: RestoredLog, terms: RecoveryTerms): Result<Rec
   if (member === undefined)
     return refused('invalidRequest', `The data directory holds no tier of which ${self} is a node.`);
   if (hadFixedMembers(held)) {
-    const why = "The tier's upgrade was not finished. Restore a backup instead: see docs/guides/backup.md.";
+    const why =
+      'This tier was never upgraded to 0.2.0 or later, so it cannot be recovered from one node. Restore a backup instead: see docs/guides/backup.md.';
     return refused('upgradeUnfinished', why);
   }
   const next: MutableMetadata = {

@@ -8,13 +8,9 @@ import { accountsOf } from '../core/state/groups/accounts.ts';
 import { isManagedRedis } from '../core/state/queries.ts';
 import type { Broker } from '../core/state/rocketmq/broker-set-state.ts';
 import type { MetadataState } from '../core/state/state.ts';
-import { SUCCESSION_LEVEL } from '../core/state/tier/succession-state.ts';
 import type { RestoreStep } from './restore-plan.ts';
 
 const SERVERS_NAMED = 3;
-
-/** The nodes of an older release do not know the request for a test. */
-export const canTestServers = ({ featureLevel }: MetadataState): boolean => featureLevel >= SUCCESSION_LEVEL;
 
 export const restoresRedisGroup = (
   command: Command | null,

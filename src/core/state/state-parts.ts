@@ -35,12 +35,8 @@ export const FEATURE_LEVEL = 12;
 export const BASE_LEVEL = 11;
 /** From this level on, any topic's writes can be stopped, and the SDK reaches RocketMQ's own topics through proxies. */
 export const TOPICS_LEVEL = 8;
-/** The feature level that adds grants of topics, requests, and operators of some broker groups. */
-export const GRANTS_LEVEL = 8;
 /** The feature level of version 0.2.0. It adds declared RocketMQ topics, shared samples and more. */
 export const GOVERNANCE_LEVEL = 7;
-/** The feature level that adds client sessions, settings of consumer groups, and the trimming of Streams. */
-export const CONSUMERS_LEVEL = 5;
 /** The feature level that adds forwarded broker heartbeats, unclean elections, and removing a set with a master. */
 export const BROKER_SETS_LEVEL = 6;
 

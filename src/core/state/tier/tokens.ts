@@ -20,7 +20,7 @@ import {
   type OperatorToken,
   operatorTokenSchema,
 } from '../state.ts';
-import { GOVERNANCE_LEVEL, opaqueSchema, type Replicated, textSchema, wallMsSchema } from '../state-parts.ts';
+import { opaqueSchema, type Replicated, textSchema, wallMsSchema } from '../state-parts.ts';
 import { addChange } from './history.ts';
 
 /**
@@ -34,9 +34,6 @@ export const isTokenValid = (
   { tokens }: Pick<MetadataState, 'tokens'>,
   { id, sha256 }: PresentedToken,
 ): boolean => tokens.get(id)?.sha256 === sha256;
-
-/** The feature level that adds roles, scopes and expiry. */
-export const ROLES_LEVEL = GOVERNANCE_LEVEL;
 
 export const grantOf = ({ grant }: OperatorToken): Grant => grant ?? ADMIN_GRANT;
 

@@ -7,18 +7,13 @@ import { z } from 'zod';
 import type { NodeName } from '../../primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { commandRule } from '../command-rule.ts';
+import { TRIMMING_LEVEL } from '../earlier/stored-states.ts';
 import { type MetadataState, type MutableMetadata, retentionSchema } from '../state.ts';
-import {
-  BASE_LEVEL,
-  CONSUMERS_LEVEL,
-  FEATURE_LEVEL,
-  featureLevelSchema,
-  type Replicated,
-} from '../state-parts.ts';
+import { BASE_LEVEL, FEATURE_LEVEL, featureLevelSchema, type Replicated } from '../state-parts.ts';
 
 /**
  * Raises the feature level. {@link planRaise} ensures that all members support the new level, and so can
- * decode the optional fields. Those fields apply only in the command that reaches {@link CONSUMERS_LEVEL}.
+ * decode the optional fields. Those fields apply only in the command that reaches {@link TRIMMING_LEVEL}.
  */
 const raiseLevelSchema = z.strictObject({
   type: z.literal('tier.raiseLevel'),
@@ -40,7 +35,7 @@ const isKeptByAll = ({ topics }: MetadataState, keepMs: number): boolean =>
 /** Idempotent, so that an operator can retry if the answer was lost. */
 function raiseLevel(store: MutableMetadata, command: RaiseLevel): Result<null> {
   const { level, refusesUndeclared = false, keepAcknowledgedMs } = command;
-  if (store.featureLevel < CONSUMERS_LEVEL && level >= CONSUMERS_LEVEL) {
+  if (store.featureLevel < TRIMMING_LEVEL && level >= TRIMMING_LEVEL) {
     store.refusesUndeclared = refusesUndeclared;
     store.enforcesGrants = command.enforcesGrants === true;
     if (keepAcknowledgedMs !== undefined)
@@ -71,7 +66,7 @@ export const awaitsRetention = ({
   featureLevel,
   topics,
 }: Pick<MetadataState, 'featureLevel' | 'topics'>): boolean =>
-  featureLevel < CONSUMERS_LEVEL && topics.size > 0;
+  featureLevel < TRIMMING_LEVEL && topics.size > 0;
 
 export const AWAITS_RETENTION =
   'The tier serves no routes and fails nothing over until you choose how long its topics keep acknowledged messages, because this release trims them. ' +
