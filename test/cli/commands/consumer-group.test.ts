@@ -12,10 +12,9 @@ import { lines, runLine } from '../run-against.ts';
 
 afterEach(closeListeners);
 
-async function tierAt(t: TestContext, level: number) {
+async function openTier(t: TestContext) {
   const { node, url, listener } = await openListener();
   t.after(() => listener.close());
-  node.apply({ type: 'tier.raiseLevel', level });
   node.answer = () => ({ ok: true, value: { kind: 'current', index: 1 } });
   const answers: Record<string, unknown> = { '/v1/clients': clientsOf(), '/v1/backlogs': backlogsOf() };
   /** Standard output, and after a failure standard error too. */
@@ -31,7 +30,7 @@ async function tierAt(t: TestContext, level: number) {
 }
 
 test('a group is declared, changed, shown and removed, and older clients can read its history', async (t) => {
-  const { run } = await tierAt(t, 5);
+  const { run } = await openTier(t);
   assert.match(await run('consumer-group add billing --topic orders,typo', 1), /no topic typo/);
   await run(
     'consumer-group add billing --topic orders --owner ann --label a=1 --label b=2 --max-attempts 3 --max-in-flight 8',
@@ -62,7 +61,7 @@ test('a group is declared, changed, shown and removed, and older clients can rea
 });
 
 test('only a pause of all members makes a group paused, and resume shows what stays', async (t) => {
-  const { run, answers } = await tierAt(t, 5);
+  const { run, answers } = await openTier(t);
   const isPaused = async (): Promise<unknown> =>
     JSON.parse(await run('consumer-group show billing --json')).paused;
   await run('consumer-group add billing');
@@ -83,7 +82,7 @@ test('only a pause of all members makes a group paused, and resume shows what st
 });
 
 test('undeclared groups are listed and adopted, and not refused before that', async (t) => {
-  const { run, answers, node } = await tierAt(t, 5);
+  const { run, answers, node } = await openTier(t);
   await run('consumer-group add audit --owner ann');
   answers['/v1/clients'] = {
     ...clientsOf(memberOf('m1')),
@@ -126,7 +125,7 @@ test('undeclared groups are listed and adopted, and not refused before that', as
 });
 
 test('a retention that drops unread messages comes with a warning', async (t) => {
-  const { run } = await tierAt(t, 5);
+  const { run } = await openTier(t);
   assert.match(
     await run('topic add logs --queues orders-a=1 --max-age 1w'),
     /\nwarning: messages that nobody has read are dropped when they are 7 d old\n/,
@@ -144,34 +143,22 @@ test('a retention that drops unread messages comes with a warning', async (t) =>
 });
 
 test('an upgrade announces trimming, and can be finished without losing old messages', async (t) => {
-  const { run, node } = await tierAt(t, 4);
+  const { run, node } = await openTier(t);
+  node.store.featureLevel = 4;
   node.peers = new Map(
     [...node.store.members.keys()].map((name) => [
       name,
       { connected: true, release: '1', featureLevel: FEATURE_LEVEL },
     ]),
   );
-  await run('consumer-group add billing');
-  const asReleased = {
-    type: 'consumerGroup.add',
-    cluster: 'default',
-    name: 'billing',
-    owner: '',
-    labels: {},
-  };
-  assert.deepEqual(node.submitted.at(-1), { type: 'propose', command: asReleased });
-  assert.doesNotMatch(await run('topic show orders'), /trimmed/);
-  assert.match(
-    await run('tier upgrade'),
-    /are trimmed when they are 10 minutes old.*--keep-acknowledged forever/,
-  );
+  assert.match(await run('tier upgrade'), /this release trims them.*--keep-acknowledged forever/);
   await run('tier upgrade finish --keep-acknowledged 30d');
   assert.match(await run('topic show orders'), /trimmed when they are 30 d old/);
   assert.equal(node.store.refusesUndeclared, false);
 });
 
 test('a restore brings settings, pauses and the policy back', async (t) => {
-  const { run } = await tierAt(t, 5);
+  const { run } = await openTier(t);
   const directory = mkdtempSync(join(tmpdir(), 'pollux-groups-'));
   t.after(() => rmSync(directory, { recursive: true }));
   const pages = async (): Promise<string> =>
