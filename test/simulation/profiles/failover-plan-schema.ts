@@ -149,6 +149,7 @@ export const failoverPlanSchema = z.strictObject({
   faultsMs: durationMs,
   movesWithinMs: durationMs.optional(),
   upgradeAtMs: durationMs.optional(),
+  isFromFirstRelease: z.boolean().optional(),
   quietMs: durationMs.optional(),
   faults: z.array(strikeSchema),
 }) satisfies z.ZodType<FailoverPlan>;

@@ -35,6 +35,8 @@ export type FailoverPlan = {
   readonly movesWithinMs?: number | undefined;
   /** The tier is founded at the previous release's feature level, and raised this long after the faults began. */
   readonly upgradeAtMs?: number | undefined;
+  /** The first release has declared the groups. Once they are adopted, all nodes are stopped and upgraded. */
+  readonly isFromFirstRelease?: boolean | undefined;
   /** How long the tier is left alone after the adoption, so that the first fault strikes a steady group. */
   readonly quietMs?: number | undefined;
   readonly faults: readonly PlannedStrike[];
@@ -410,8 +412,13 @@ export function drawFailoverPlan(seed: number): FailoverPlan {
   };
 }
 
-/** In a quarter of the runs, an operator finishes an upgrade while the faults last. */
+/**
+ * In half of the runs, an operator finishes an upgrade while the faults last. Half of those tiers come from the first
+ * release, and have no quiet time, so that the faults strike while the passwords are being renewed.
+ */
 export function withUpgrade(plan: FailoverPlan): FailoverPlan {
   const dice = new Dice(streamsOf(plan.seed)('upgrade'));
-  return dice.chance(0.25) ? { ...plan, upgradeAtMs: whole(dice.between(1, plan.faultsMs)) } : plan;
+  const upgrading = { ...plan, upgradeAtMs: whole(dice.between(1, plan.faultsMs)) };
+  if (plan.seed % 4 === 3) return { ...upgrading, isFromFirstRelease: true, quietMs: 0 };
+  return dice.chance(1 / 3) ? upgrading : plan;
 }

@@ -20,6 +20,7 @@ import { BASE_LEVEL, FEATURE_LEVEL } from '../../../src/core/state/state-parts.t
 import { type BesideDriver, driversOf, Turns } from '../brokers/broker-drivers.ts';
 import type { Moment } from '../brokers/broker-plan.ts';
 import { BrokerTier, type TierGroup } from '../brokers/broker-tier.ts';
+import { firstReleaseDisk, withFirstAccounts } from '../brokers/first-release.ts';
 import { Producers } from '../brokers/producers.ts';
 import { ServerRecords } from '../brokers/server-records.ts';
 import { Strikes } from '../brokers/strikes.ts';
@@ -47,6 +48,7 @@ import { demandUnproven, unknownServersLeftAlone } from '../oracles/brokers/unkn
 import { consensusOracles } from '../oracles/consensus-oracles.ts';
 import type { Oracle } from '../oracles/oracle.ts';
 import { repeatedCommands } from '../oracles/repeated-commands.ts';
+import type { DriverFactory } from '../world/environment.ts';
 import { insist } from '../world/insist.ts';
 import type { TierSize } from '../world/places.ts';
 import { Violation } from '../world/violation.ts';
@@ -81,6 +83,7 @@ export class Life {
   readonly strikes: Strikes;
   readonly turns = new Turns();
   readonly alerts = new AlertOracle(truthOf(this));
+  #runsFirstRelease: boolean;
 
   /** `watchers` look on beside the oracles. */
   constructor(
@@ -90,11 +93,12 @@ export class Life {
     additions: Additions = {},
   ) {
     this.plan = plan;
+    this.#runsFirstRelease = plan.isFromFirstRelease === true;
     const facts: Case = { tier: () => this.tier, committed: this.committed, records: this.records };
     const { size = 3, oracle = {}, besideDriver } = additions;
     const ofFailover: readonly BrokerOracle[] = [
       noLoss(facts),
-      lastCopies(facts, plan.faults.length === 1),
+      lastCopies(facts, plan.faults.length === 1 && !this.#runsFirstRelease),
       oneWritable(facts),
       committedFirst(facts),
       files(),
@@ -126,6 +130,7 @@ export class Life {
       size,
       timing: plan.timing,
       foundingLevel: plan.upgradeAtMs === undefined ? FEATURE_LEVEL : BASE_LEVEL,
+      ...(this.#runsFirstRelease && { disk: firstReleaseDisk(size, this.tier.groups) }),
       tickIntervalMs: plan.tickIntervalMs,
       weather: plan.weather,
       oracles: [
@@ -135,14 +140,7 @@ export class Life {
         ...(size === 1 ? [] : [this.alerts, repeatedCommands()]),
         ...watchers,
       ],
-      drivers: driversOf(
-        () => this.tier,
-        this.turns,
-        (node, server) => {
-          for (const { heard } of oracles) heard?.(node, server);
-        },
-        besideDriver,
-      ),
+      drivers: this.#driversFor(oracles, besideDriver),
       settle: this.turns.settle,
       ...(onNote === undefined ? {} : { onNote }),
     });
@@ -150,6 +148,22 @@ export class Life {
     this.producers = new Producers(this.tier, this.records);
     this.strikes = new Strikes(this.tier, this.committed);
     this.#noteChanges();
+  }
+
+  #driversFor(oracles: readonly BrokerOracle[], beside: BesideDriver | undefined): DriverFactory {
+    const drivers = driversOf(
+      () => this.tier,
+      this.turns,
+      (node, server) => {
+        for (const { heard } of oracles) heard?.(node, server);
+      },
+      beside,
+    );
+    return (environment) => {
+      const current = drivers(environment);
+      if (!this.#runsFirstRelease) return current;
+      return new Map([...current].map(([kind, driver]) => [kind, withFirstAccounts(driver)]));
+    };
   }
 
   #noteChanges(): void {
@@ -203,7 +217,19 @@ export class Life {
     const isDone = (): boolean => groups.every((group) => this.isWhole(group));
     if (!(await this.world.runUntil(isDone, TAKEN_ON_MS)))
       throw new Violation('a fit group is adopted', groups.map((group) => this.describe(group)).join('; '));
+    if (this.#runsFirstRelease) await this.#leaveFirstRelease();
     await this.world.run(this.plan.quietMs ?? 0);
+  }
+
+  /** Stops all nodes, and starts them with today's driver. */
+  async #leaveFirstRelease(): Promise<void> {
+    const { world } = this;
+    if (sharedPasswords(this.tier).length > 0) world.count('sharedPasswords');
+    this.#runsFirstRelease = false;
+    world.note('all nodes are upgraded');
+    for (const node of world.nodes) node.crash(0);
+    for (const node of world.nodes) node.start();
+    await world.runUntil(() => world.leader() !== null, TAKEN_ON_MS);
   }
 
   #addTopic(): void {
@@ -502,7 +528,8 @@ export const failover: Profile = {
     groupsMoved: 0.1,
     lossAccepted: 0.06,
     powerCut: 0.05,
-    upgraded: 0.1,
+    upgraded: 0.2,
+    sharedPasswords: 0.1,
     leaders: 1.6,
     crash: 0.12,
     pause: 0.2,
