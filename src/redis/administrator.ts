@@ -15,11 +15,10 @@ export const ADMINISTRATOR_CHANGE = `create user ${ROOT_USER} with the password 
 
 /** The command that creates the administrator, if `default` is the only one now and has a password. */
 export async function creatingAdministrator(
-  { settings, target }: ActionContext,
+  { settings }: ActionContext,
   session: ControlConnection,
 ): Promise<ActionStep<readonly RedisCommand[]>> {
-  if (target.keepsAdministrator !== true || settings.adminUsername !== null || settings.owner === null)
-    return taken([]);
+  if (settings.adminUsername !== null || settings.owner === null) return taken([]);
   const entries = await readAccessList(session);
   if (!entries.ok) return entries;
   const enabled = entries.value.filter(({ name, rules }) => !isPolluxUser(name) && rules.includes('on'));

@@ -85,11 +85,9 @@ function recordOf(
 
 function namedUserWarnings({ target }: ActionContext, { users }: Server): Finding[] {
   const names = namesOf(users.filter(isNamedUser));
-  if (names.length === 0 || (target.usersIn ?? 'unknown') !== 'unknown') return [];
+  if (names.length === 0 || target.usersIn !== 'unknown') return [];
   const consequence =
-    target.usersIn === undefined
-      ? 'If it is an included file, the server will not start again. In that case run `pollux tier upgrade finish` first.'
-      : 'pollux keeps them in the main file as saved copies, and restores them after a restart. They reconnect whenever that file is written. If no included file declares them, add --users-in main-file.';
+    'pollux keeps them in the main file as saved copies, and restores them after a restart. They reconnect whenever that file is written. If no included file declares them, add --users-in main-file.';
   const message = `Redis does not say which file declares these users: ${firstNames(names, USERS_NAMED)}. ${consequence}`;
   return [{ code: 'usersMayBeIncluded', message }];
 }
@@ -142,11 +140,10 @@ export async function withAsFound(
   if (!settings.value.get('aclfile')) {
     warnings.push(...namedUserWarnings(context, server));
     if (usersIn === 'include') problems.push(...defaultFindings(server));
-    if ((usersIn ?? 'unknown') === 'unknown') warnings.push(...defaultFindings(server));
+    if (usersIn === 'unknown') warnings.push(...defaultFindings(server));
   }
-  // `usersIn` is missing if the leader runs an older release, which would expose the record in its answer.
-  const asFound = usersIn === undefined ? null : recordOf(context, inspection, server);
-  if (usersIn !== undefined) warnings.push(...recordWarnings(asFound, server));
+  const asFound = recordOf(context, inspection, server);
+  warnings.push(...recordWarnings(asFound, server));
   return taken({
     ...inspection,
     problems,

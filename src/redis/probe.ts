@@ -158,11 +158,9 @@ function loginsFor(
     username,
     password: derivePassword(settings.steeringSecret, { ...target, version: of }, username),
   });
-  // A node may learn of a finished upgrade later than the server does.
-  const other = version === SHARED_ACCOUNTS ? OWN_ACCOUNTS : fileVersion;
   return [
     login(PROBE_USER, version),
-    ...(other === version ? [] : [login(PROBE_USER, other)]),
+    ...(fileVersion === version ? [] : [login(PROBE_USER, fileVersion)]),
     ...(needsOwnLogin(target) ? [] : [ownerLogin(settings, wallMs < (requestedUntilWallMs ?? 0))]),
     login(KEEPER_USER, OWN_ACCOUNTS),
   ];

@@ -14,7 +14,6 @@ import {
   type ControlRequest,
   type ControlResult,
 } from '../core/promotion/control.ts';
-import { SHARED_ACCOUNTS } from '../core/state/groups/accounts.ts';
 import { restoreUsers, withMarksSaved, withUsersRestored } from './actions/after-restart.ts';
 import { align } from './actions/align.ts';
 import { attach, grant } from './actions/attach.ts';
@@ -263,16 +262,12 @@ export const settingsFrom = (options: RedisDriverOptions): DriverSettings => ({
   blackhole: options.blackhole ?? DEFAULTS.blackhole,
 });
 
-/**
- * The server that a request targets, with its account settings. A request without `accounts` does not say until
- * when the operator's login may be sent, so the login is always allowed for it.
- */
+/** The server that a request targets, with its account settings. */
 function serverOf({ target: { accounts, ...server }, action }: ControlRequest, wallMs: number) {
-  const { version = SHARED_ACCOUNTS, fileVersion = SHARED_ACCOUNTS, upstreams = [] } = accounts ?? {};
+  const { version, fileVersion, upstreams, users, usersIn = 'unknown', marksRoom, access } = accounts;
   const isRequested =
     action.kind === 'inspect' ||
     ('isRequested' in action && action.isRequested) ||
-    accounts === undefined ||
     wallMs < (accounts.requestedUntilWallMs ?? 0);
   const known = {
     ...server,
@@ -280,13 +275,12 @@ function serverOf({ target: { accounts, ...server }, action }: ControlRequest, w
     fileVersion,
     upstreams,
     isRequested,
-    users: accounts?.users,
-    usersIn: accounts?.usersIn,
-    marksRoom: accounts?.marksRoom,
-    access: accounts?.access,
-    keepsAdministrator: accounts?.keepsAdministrator,
+    users,
+    usersIn,
+    marksRoom,
+    access,
   };
-  if (accounts?.tier === undefined) return { ...known, isVisit: false };
+  if (accounts.tier === undefined) return { ...known, isVisit: false };
   const tier = action.kind === 'take' ? ({ ...accounts.tier, claim: 'adoption' } as const) : accounts.tier;
   return { ...known, tier, isVisit: action.kind === 'identify' || action.kind === 'inspect' };
 }

@@ -188,9 +188,5 @@ export async function writeServerFile(
   return explainWrite(written);
 }
 
-/**
- * True if the operator's users are written to the file as copies under reserved names. False during an upgrade,
- * when `usersIn` is missing, because nodes of an older release would not restore saved users.
- */
-export const savesUsers = ({ usersIn }: ActionContext['target']): boolean =>
-  usersIn !== undefined && usersIn !== 'main-file';
+/** True if the operator's users are written to the file as copies under reserved names. */
+export const savesUsers = ({ usersIn }: ActionContext['target']): boolean => usersIn !== 'main-file';

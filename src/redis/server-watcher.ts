@@ -278,7 +278,7 @@ export class ServerWatcher {
 
   async #probeEstablished(connection: RedisConnection): Promise<void> {
     const { settings, ports } = this.#all;
-    // The connection may have been opened before an upgrade enabled connection names.
+    // A connection that logged in as another user than the probe user has no name yet.
     if (!this.target.watchOnly) nameAfterTier(connection, this.target);
     this.#ended(
       connection,

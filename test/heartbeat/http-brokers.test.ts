@@ -14,6 +14,7 @@ import {
 import { LIMITS } from '../../src/core/primitives/limits.ts';
 import type { ControlAction, ControlResult } from '../../src/core/promotion/control.ts';
 import { HttpBrokers } from '../../src/heartbeat/http-brokers.ts';
+import { FIRST_ACCOUNTS } from '../support/first-accounts.ts';
 import { ManualTime } from './manual-time.ts';
 
 const group = parseGroupKey('default/orders');
@@ -49,7 +50,7 @@ const control = (name: string, action: ControlAction, ofTerm = 1): Promise<Contr
     steerId: nextControlId,
     term: term(ofTerm),
     path: 0,
-    target: target(name),
+    target: { ...target(name), accounts: FIRST_ACCOUNTS },
     action,
   });
 };

@@ -14,6 +14,7 @@ import {
 import { accepted } from '../../src/core/primitives/refusal.ts';
 import { type RunnableLoop, Runtime } from '../../src/main/runtime.ts';
 import { testStore } from '../core/state/test-store.ts';
+import { FIRST_ACCOUNTS } from '../support/first-accounts.ts';
 
 const SELF = nodeName('node-a');
 const PEER = nodeName('node-b');
@@ -296,7 +297,7 @@ test('a kind of broker without settings: looking sees silence, control says what
     steerId: 3,
     term: term(1),
     path: 0,
-    target: TARGET,
+    target: { ...TARGET, accounts: FIRST_ACCOUNTS },
     action: { kind: 'resumeWrites' },
   } as const;
   const { runtime, next } = scenery(

@@ -16,6 +16,7 @@ import {
 } from '../../src/core/primitives/identifiers.ts';
 import { accepted, refused } from '../../src/core/primitives/refusal.ts';
 import type { RaftEntry } from '../../src/core/raft/types.ts';
+import { FIRST_ACCOUNTS } from '../support/first-accounts.ts';
 import { brokerSetSamples } from './peer-broker-set-samples.ts';
 
 const group = groupKey(clusterName('main'), groupName('orders-a'));
@@ -184,7 +185,7 @@ const coordinator: readonly PeerMessage[] = [
         steerId: 8,
         path: 0,
         term: term(4),
-        target: { ...ref, address: '127.0.0.1:7101' },
+        target: { ...ref, address: '127.0.0.1:7101', accounts: FIRST_ACCOUNTS },
         action: {
           kind: 'promote',
           epoch: epoch(2),

@@ -46,7 +46,7 @@ const watch = (driver: DriverPort, ...servers: readonly RedisServer[]): void =>
       kind: 'redis',
       site: siteName('idc-a'),
       watchOnly: false,
-      accounts: { version: 1, fileVersion: 1, requestedUntilWallMs: null, upstreams: [] },
+      accounts: { version: 2, fileVersion: 1, requestedUntilWallMs: null, upstreams: [] },
       detectionMs: 1_000,
     })),
   );
@@ -101,7 +101,7 @@ test('when one connection dies the rest of its group is asked at once, and says 
       kind: 'redis',
       site: siteName('idc-a'),
       watchOnly: false,
-      accounts: { version: 1, fileVersion: 1, requestedUntilWallMs: null, upstreams: [] },
+      accounts: { version: 2, fileVersion: 1, requestedUntilWallMs: null, upstreams: [] },
       detectionMs: 1_000,
     })),
   );

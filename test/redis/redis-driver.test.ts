@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { epoch, replicaId, term } from '../../src/core/primitives/identifiers.ts';
 import { REDIS_LIMITS } from '../../src/redis/limits.ts';
+import { FIRST_ACCOUNTS } from '../support/first-accounts.ts';
 import { freePort } from '../support/ports.ts';
 import {
   control,
@@ -60,7 +61,12 @@ test('a master dies, the member that holds more takes over, and the old master r
 
 test('actions on one server are done in order, and no more wait than the limit', async (t) => {
   const driver = createTestDriver(t);
-  const target = { group: GROUP, replica: replicaId('a'), address: `127.0.0.1:${await freePort()}` };
+  const target = {
+    group: GROUP,
+    replica: replicaId('a'),
+    address: `127.0.0.1:${await freePort()}`,
+    accounts: FIRST_ACCOUNTS,
+  };
   const order: number[] = [];
   const asked = Array.from({ length: REDIS_LIMITS.controlActionsWaitingPerServer + 1 }, async (_, index) => {
     const result = await driver.control({ steerId: index, term: term(1), path: 0, target, action: REVOKE });

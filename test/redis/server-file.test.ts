@@ -22,13 +22,11 @@ async function serverWith(t: TestContext, usersIn: ServerAccounts['usersIn'], co
   return { server, driver: createTestDriver(t), target: { ...targetOf(server, 'a'), accounts } };
 }
 
-test('users keep their own lines if the operator says so, and during an upgrade', async (t) => {
-  for (const usersIn of ['main-file', undefined] as const) {
-    const { server, driver, target } = await serverWith(t, usersIn, [SHOP]);
-    await controlDone(driver, target, PREPARE);
-    assert.match(server.fileText(), /^user shop /m);
-    assert.doesNotMatch(server.fileText(), /pollux-saved/);
-  }
+test('users keep their own lines if the operator says so', async (t) => {
+  const { server, driver, target } = await serverWith(t, 'main-file', [SHOP]);
+  await controlDone(driver, target, PREPARE);
+  assert.match(server.fileText(), /^user shop /m);
+  assert.doesNotMatch(server.fileText(), /pollux-saved/);
 });
 
 test('saved users survive a second preparation, and come back with the fence after a restart', async (t) => {

@@ -16,6 +16,7 @@ import { systemTimers } from '../../src/platform/clock.ts';
 import { type OpenConnection, openConnection } from '../../src/redis/connections.ts';
 import { createRedisDriver, type RedisDriverOptions } from '../../src/redis/redis-driver.ts';
 import { eventually } from './eventually.ts';
+import { FIRST_ACCOUNTS } from './first-accounts.ts';
 import { type RedisServer, type RedisServerOptions, startRedis } from './redis-server.ts';
 
 export const STEERING_SECRET = 'a steering secret for tests only';
@@ -67,7 +68,9 @@ export async function control(
 ): Promise<ControlOutcome> {
   lastControlId += 1;
   const steerId = lastControlId;
-  const result = await driver.control({ steerId, term: term(controlTerm), path, target, action });
+  const { accounts = FIRST_ACCOUNTS } = target;
+  const request = { steerId, term: term(controlTerm), path, target: { ...target, accounts }, action };
+  const result = await driver.control(request);
   assert.equal(result.steerId, steerId);
   return result.outcome;
 }

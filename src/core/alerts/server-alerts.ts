@@ -280,14 +280,6 @@ export const SERVER_ALERTS = {
     page: 'guides/reaching-servers.md#server-identity',
     code: 'brokerRefused',
   },
-  probeRefused: {
-    severity: 'warning',
-    subjects: ['server'],
-    meaning:
-      'The server refuses the login of pollux, and an unfinished upgrade keeps pollux from finding out why',
-    remedy: 'Run `pollux tier upgrade finish`.',
-    page: 'guides/reaching-servers.md#server-identity',
-  },
   otherGroup: {
     severity: 'warning',
     subjects: ['server'],

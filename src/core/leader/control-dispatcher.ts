@@ -14,7 +14,7 @@ import { assert } from '../primitives/assert.ts';
 import type { GroupKey, NodeName, Term } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import type { ControlAction, ControlOutcome, ControlRequest, ControlResult } from '../promotion/control.ts';
-import { type ServerAccounts, SHARED_ACCOUNTS } from '../state/groups/accounts.ts';
+import type { ServerAccounts } from '../state/groups/accounts.ts';
 import type { BrokerGroupKind } from '../state/state.ts';
 import type { CoordinatorEffect } from './effects.ts';
 
@@ -110,22 +110,13 @@ type Where = {
   readonly accounts?: ServerAccounts;
 };
 
-/**
- * The target of a control request. It omits `accounts` if they have version 1, because a node of the first release may
- * relay the request and does not know that field.
- */
-const targetOf = ({ ref, address }: Where, accounts: ServerAccounts | undefined): ControlRequest['target'] =>
-  accounts === undefined || accounts.version === SHARED_ACCOUNTS
-    ? { ...ref, address }
-    : { ...ref, address, accounts };
-
 export type ControlDispatcher = ReturnType<typeof createControlDispatcher>;
 
 export type ControlDispatcherPorts = {
   readonly takeId: () => number;
   readonly elapsed: Elapsed;
   readonly isWatchOnly: (group: GroupKey) => boolean;
-  readonly accountsOf?: (ref: ReplicaRef) => ServerAccounts;
+  readonly accountsOf: (ref: ReplicaRef) => ServerAccounts;
 };
 
 /** The actions in flight. A server has at most one. */
@@ -220,7 +211,7 @@ export function createControlDispatcher({
         steerId,
         term: at.term,
         path: paths.numberOf(replicaKey(where.ref), via, steerId),
-        target: targetOf(where, where.accounts ?? accountsOf?.(where.ref)),
+        target: { ...where.ref, address: where.address, accounts: where.accounts ?? accountsOf(where.ref) },
         action,
       };
       return at.via === null

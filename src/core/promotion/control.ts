@@ -68,10 +68,7 @@ const accountsSchema: z.ZodType<ServerAccounts> = z.object({
 /** Everything that a driver needs to know about the server that an action is for. */
 const controlTargetSchema = replicaRefSchema.extend({
   address: anyAddressSchema,
-  /**
-   * The versions of pollux's ACL users on the server, and related facts. A leader of the first release leaves this out, which
-   * means version 1.
-   */
+  /** The versions of pollux's ACL users on the server, and related facts. Only a probe may leave this out. */
   accounts: accountsSchema.optional(),
   /** Asks a probe on a new connection to read only the version of the sync set whose producers the server admits. */
   readsGrant: unchecked<true>().optional(),
@@ -312,7 +309,7 @@ export const controlRequestSchema = z.object({
    * number cancels the actions still in flight on earlier paths, however long a node or the network delays them.
    */
   path: countSchema,
-  target: controlTargetSchema,
+  target: controlTargetSchema.extend({ accounts: accountsSchema }),
   action: controlActionSchema,
 });
 export type ControlRequest = Message<typeof controlRequestSchema>;

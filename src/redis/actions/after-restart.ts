@@ -57,7 +57,6 @@ export async function withUsersRestored(
   context: ActionContext,
   revoke: (context: ActionContext) => Promise<ControlOutcome>,
 ): Promise<ControlOutcome> {
-  if (context.target.usersIn === undefined) return revoke(context);
   let asked: Promise<Boot | null> | undefined;
   const outcome = await revoke({
     ...context,

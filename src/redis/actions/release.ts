@@ -63,7 +63,7 @@ import { type ActionContext, blackholeAddress } from './context.ts';
 import { transactEvenIfFull } from './fence.ts';
 import { closeRoomLeftOpen } from './room.ts';
 
-/** The default for a request without a `ReleaseOrder`, which a leader omits during an unfinished upgrade. */
+/** The default for a request without a `ReleaseOrder`, as for a removal that an early release has left in the log. */
 const WITHOUT_ORDER: ReleaseOrder = {
   asFound: null,
   login: null,

@@ -4,6 +4,7 @@ import { Lateness } from '../../../src/core/detection/lateness.ts';
 import { createControlDispatcher } from '../../../src/core/leader/control-dispatcher.ts';
 import { type NodeName, nodeName, term } from '../../../src/core/primitives/identifiers.ts';
 import type { ControlOutcome } from '../../../src/core/promotion/control.ts';
+import { FIRST_ACCOUNTS } from '../../support/first-accounts.ts';
 import { KEY } from '../failover/redis/adopted-group.ts';
 import { A2, addressOf, M } from '../failover/redis/fake-servers.ts';
 
@@ -22,6 +23,7 @@ function newDispatcher(watchOnly = false) {
     return last;
   };
   const dispatcher = createControlDispatcher({
+    accountsOf: () => FIRST_ACCOUNTS,
     takeId,
     elapsed: new Lateness().elapsed,
     isWatchOnly: () => watchOnly,

@@ -11,6 +11,7 @@ import {
 } from '../../../src/core/primitives/identifiers.ts';
 import type { Instant } from '../../../src/core/primitives/instant.ts';
 import type { MetadataState, Topic } from '../../../src/core/state/state.ts';
+import { FIRST_ACCOUNTS } from '../../support/first-accounts.ts';
 import {
   addRequest,
   adoptedGroup,
@@ -288,7 +289,7 @@ test('what a node does for a leader is answered to that leader, and forgotten wi
     const coordinator = newCoordinator(self, () => state);
     const following = { leader, leading: false, leaseUntilMs: 0 };
     coordinator.leadership({ ...following, term: term(5) }, now);
-    const target = { group: KEY, replica: M, address: addressOf(M) };
+    const target = { group: KEY, replica: M, address: addressOf(M), accounts: FIRST_ACCOUNTS };
     const request = { steerId: 7, term: term(5), path: 0, target, action: { kind: 'resumeWrites' } } as const;
     const effects = coordinator.fromPeer(leader, { type: 'steer', broker: 'redis', request }, now);
     assert.deepEqual(
@@ -309,7 +310,7 @@ test('only the leader of the present term is acted for', () => {
   const state = tier.tier.loop(tier.leader).state();
   const coordinator = newCoordinator(self, () => state);
   coordinator.leadership({ leader, leading: false, leaseUntilMs: 0, term: term(5) }, tier.tier.now);
-  const target = { group: KEY, replica: M, address: addressOf(M) };
+  const target = { group: KEY, replica: M, address: addressOf(M), accounts: FIRST_ACCOUNTS };
   for (const [from, asked] of [
     [other, 5],
     [leader, 4],

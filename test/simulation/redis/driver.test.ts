@@ -9,6 +9,7 @@ import { epoch, parseGroupKey, replicaId, siteName, term } from '../../../src/co
 import type { ControlAction, ControlOutcome } from '../../../src/core/promotion/control.ts';
 import { REDIS_LIMITS } from '../../../src/redis/limits.ts';
 import { createRedisDriver } from '../../../src/redis/redis-driver.ts';
+import { FIRST_ACCOUNTS } from '../../support/first-accounts.ts';
 import { SILENT_JOURNAL } from './journal.ts';
 import { ModelClient, modelConnections } from './model-connections.ts';
 import { ModelServer } from './model-server.ts';
@@ -118,7 +119,12 @@ class Ground {
     path = 0,
   ): Promise<ControlOutcome> {
     this.#steerId += 1;
-    const target = { group: GROUP, replica: replicaId(id), address: this.of(id).address };
+    const target = {
+      group: GROUP,
+      replica: replicaId(id),
+      address: this.of(id).address,
+      accounts: FIRST_ACCOUNTS,
+    };
     const request = { steerId: this.#steerId, term: term(controlTerm), path, target, action };
     return driver.control(request).then((result) => result.outcome);
   }

@@ -28,19 +28,22 @@ export type TierOptions = {
   readonly foundingLevel?: number | undefined;
 };
 
-export const bootstrapOf = (founder: string, standings: readonly Standing[]): NodeOptions['coordinator']['bootstrap'] => ({
-        tierId: `tier-of-${founder}`,
-        sites: [...new Set(standings.map((standing) => standing.site))].map((name) => ({
-          name,
-          kind: name === 'witness' ? 'witness' : 'idc',
-        })),
-        members: standings.map((standing) => ({
-          name: standing.node,
-          site: standing.site,
-          httpUrl: 'http://127.0.0.1:1',
-        })),
-        token: { id: `token-of-${founder}`, sha256: 'a'.repeat(64), role: 'operator', createdWallMs: 0 },
-      });
+export const bootstrapOf = (
+  founder: string,
+  standings: readonly Standing[],
+): NodeOptions['coordinator']['bootstrap'] => ({
+  tierId: `tier-of-${founder}`,
+  sites: [...new Set(standings.map((standing) => standing.site))].map((name) => ({
+    name,
+    kind: name === 'witness' ? 'witness' : 'idc',
+  })),
+  members: standings.map((standing) => ({
+    name: standing.node,
+    site: standing.site,
+    httpUrl: 'http://127.0.0.1:1',
+  })),
+  token: { id: `token-of-${founder}`, sha256: 'a'.repeat(64), role: 'operator', createdWallMs: 0 },
+});
 
 export function nodeOptions(
   { node, site }: Standing,
