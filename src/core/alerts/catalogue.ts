@@ -41,7 +41,7 @@ export type AlertEntry = {
   readonly remedy: string;
   /** The page of the manual that says more, relative to `docs/`. */
   readonly page?: string;
-  /** The code that older clients know this alert by (`released.ts`). It defaults to `deviation`. */
+  /** The alert's `code` in the node API (`released.ts`). It defaults to `deviation`. */
   readonly code?: AlertCode;
   /** The time that a new leader needs to find the condition again, where that is longer than {@link RECHECK_MS}. */
   readonly recheckMs?: number;
@@ -425,8 +425,8 @@ export const ALERTS = {
     subjects: ['brokerSet'],
     meaning: 'A broker runs the plug-in of pollux 0.5.0, which can lose acknowledged messages',
     remedy:
-      'Replace the jar `pollux-rocketmq-broker` on the brokers that the alert names. Restart them one at a time, and move the master before you restart it.',
-    page: 'guides/rocketmq-plug-in.md',
+      'Replace the jar `pollux-rocketmq-broker` on the brokers that the alert names. If the master is among them, install the jar of 0.6.0 first, beginning with the slaves, or stop the set and replace all its jars.',
+    page: 'guides/rocketmq-plug-in.md#replace-the-jar',
   },
   releaseUntested: {
     severity: 'notice',

@@ -215,7 +215,9 @@ function plugInOutdated(sets: SetContext, set: BrokerSet): string | null {
     `Broker set ${set.name} runs the plug-in of pollux 0.5.0 on ${brokersText(ids)}. That plug-in can lose acknowledged messages: ` +
     "POP redeliveries and committed transactions under --on-shortage block, a message's second retry in a failover, the messages of a topic that was deleted and created again, " +
     "a successor's messages if the replaced master is restarted and elected again, and up to RocketMQ 5.3.1 the messages of a master that was promoted inside a file's padding. " +
-    "Replace the jar pollux-rocketmq-broker in RocketMQ's lib folder with that of this release, and restart one broker at a time. Begin with the slaves, and move the master's role before you restart it."
+    'A master with the jar of 0.7.0 or newer admits no such slave, and a slave with it is not elected under such a master. ' +
+    "Replace the jar pollux-rocketmq-broker in RocketMQ's lib folder. If the master has that of 0.5.0, install that of 0.6.0 first, on one broker at a time: " +
+    "begin with the slaves, and move the master's role before you restart it. Or stop the set, and replace all its jars."
   );
 }
 

@@ -128,7 +128,7 @@ test("the plug-in of 0.5.0 is a warning until the last broker's jar is replaced"
   world.run(8_000);
   assert.match(
     world.alertOf('plugInOutdated') ?? '',
-    /0\.5\.0 on broker 3\. .*second retry.*Replace the jar/,
+    /0\.5\.0 on broker 3\. .*second retry.*Replace the jar.*0\.6\.0 first/,
   );
   world.heal();
   world.broker(3).report = {};

@@ -43,10 +43,11 @@ final class ComparisonClient {
     this.store = store;
   }
 
-  /** The master's answer, or null if its plug-in does not compare. */
+  /** Throws if the master does not compare, because its answers to the later steps would read as "no difference". */
   RemotingCommand begin() throws Exception {
     RemotingCommand answer = master.send(requestFor(ComparisonProtocol.BEGIN), REQUEST_TIMEOUT_MS);
-    return Processors.fieldOf(answer, ComparisonProtocol.STEP) == null ? null : answer;
+    if (Processors.fieldOf(answer, ComparisonProtocol.STEP) == null) throw new IllegalStateException(OutdatedPlugIn.AT_MASTER);
+    return answer;
   }
 
   /** Compares the longest range that ends at this offset. Returns the first difference, or null. */

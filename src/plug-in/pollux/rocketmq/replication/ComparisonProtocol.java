@@ -11,7 +11,7 @@ final class ComparisonProtocol {
   static final int MAX_BLOCKS = 256;
   static final int MAX_QUEUES = 5_000;
 
-  /** The request's field that names its step. The master repeats it in the answer, which an older master does not. */
+  /** The request's field that names its step. The master repeats it in the answer, to show that it compares. */
   static final String STEP = "polluxCompare";
 
   /** The first step. Its answer has the next three fields. */

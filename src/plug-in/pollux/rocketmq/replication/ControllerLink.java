@@ -129,7 +129,7 @@ final class ControllerLink {
       if (answer.getCode() == ResponseCode.SUCCESS) {
         adopt(answer);
       } else if (answer.getCode() == ResponseCode.REQUEST_CODE_NOT_SUPPORTED) {
-        // Stock controllers and older nodes name no policy, but they do take proposals.
+        // Stock controllers name no policy, but they do take proposals.
         if (!replication.knowsPolicy()) replication.requireOneOf(Collections.emptySet());
         MasterEpoch epoch = replication.masterEpoch();
         if (epoch != null) epoch.cleanlinessKnown.complete(null);
@@ -163,7 +163,7 @@ final class ControllerLink {
     epoch.setUnclean(Boolean.parseBoolean(fields.get("uncleanEpoch")));
   }
 
-  /** Reads a list such as {@code 2,3}. Older nodes leave some lists out. */
+  /** Reads a list such as {@code 2,3}. */
   private static Set<Long> idsIn(String list) {
     Set<Long> ids = new HashSet<>();
     for (String id : itemsOf(list)) ids.add(Long.valueOf(id));

@@ -26,11 +26,11 @@ final class Membership {
 
   /** What the comparison of a slave's copy with the master's has shown on the slave's current connection. */
   enum Fitness {
-    /** The copies are equal, or the slave runs without a plug-in that compares. */
+    /** The copies are equal, or the slave runs without the plug-in. */
     FIT,
     /** No comparison has passed yet. The slave does not join, but a member stays. */
     UNPROVEN,
-    /** The slave is dropped, and does not join. */
+    /** The copies differ, or the slave's plug-in is too old to compare them. The slave is dropped, and does not join. */
     DIFFERS
   }
 

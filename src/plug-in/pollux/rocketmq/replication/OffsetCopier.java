@@ -22,10 +22,11 @@ import org.apache.rocketmq.remoting.protocol.body.ConsumerOffsetSerializeWrapper
  */
 final class OffsetCopier extends SlaveLoop {
   static final String CURSOR = "polluxCursor";
+  /** A master refuses a request without this field, because it comes from the plug-in of 0.5.0. */
   static final String TAKES_PAGES = "polluxTakesPages";
   static final String IS_SWEEP = "polluxIsSweep";
   static final String HAS_MORE = "polluxHasMore";
-  /** In 0.5.0 the whole table was one answer, which explains the field's name. */
+  /** Marks the first page of the whole table. */
   static final String BEGINS_WHOLE_TABLE = "polluxIsWholeTable";
   static final String METADATA_VERSION = "polluxMetadataVersion";
   private static final String NO_CURSOR = "none";
@@ -61,6 +62,7 @@ final class OffsetCopier extends SlaveLoop {
   private volatile boolean hasCopiedAll;
   private volatile boolean mustBeginAgain;
   private volatile boolean hasStockMaster;
+  private volatile boolean hasOutdatedMaster;
   private volatile MetadataOffer metadataOffer;
   private volatile long copiedAtMs = MasterEpoch.monotonicMs();
 
@@ -78,6 +80,11 @@ final class OffsetCopier extends SlaveLoop {
   /** False under a master without the plug-in, which offers no such copy. */
   boolean awaitsFirstCopy() {
     return !hasStockMaster && !hasCopiedAll();
+  }
+
+  /** Whether the master's last answer came from the plug-in of 0.5.0, which has a feed of offsets and none of metadata. */
+  boolean hasOutdatedMaster() {
+    return hasOutdatedMaster;
   }
 
   /** Null until the master has answered. */
@@ -111,6 +118,7 @@ final class OffsetCopier extends SlaveLoop {
     RemotingCommand answer = master.send(requestFor(cursor), REQUEST_TIMEOUT_MS);
     metadataOffer = new MetadataOffer(Processors.fieldOf(answer, METADATA_VERSION), logEndBefore);
     hasStockMaster = Processors.fieldOf(answer, CURSOR) == null;
+    hasOutdatedMaster = !hasStockMaster && metadataOffer.version == null;
     if (hasStockMaster) {
       report(Installation.LOG::info, "leaves the consumer offsets to RocketMQ's own copy, because " + master.address + " runs without the plug-in.");
       pause(STOCK_MASTER_PAUSE_MS);

@@ -128,13 +128,22 @@ final class OffsetFeed {
     boolean isSweep = Processors.fieldOf(request, OffsetCopier.IS_SWEEP) != null;
     if (!isSweep) journal.copied(slaveId, cursor);
     answerAwaitedCopies();
-    // The plug-in of 0.5.0 knows neither pages nor removals. A sweep would repeat old removals of offsets that exist again.
-    boolean takesPages = Processors.fieldOf(request, OffsetCopier.TAKES_PAGES) != null;
-    replication.slaves.notePlugIn(slaveId, takesPages);
-    int maxChanges = takesPages ? MAX_CHANGES_OF_PAGE : Integer.MAX_VALUE;
-    Runnable send = () -> sendPage(held, slaveId, copiedChange, journal.pageAfter(copiedChange, maxChanges, takesPages && !isSweep));
+    // The journal has noted the slave by now, so no change of offsets is confirmed while a refused slave is still a member.
+    if (Processors.fieldOf(request, OffsetCopier.TAKES_PAGES) == null) {
+      refuseOutdated(slaveId, held);
+      return;
+    }
+    replication.slaves.notePlugIn(slaveId);
+    // A sweep would repeat old removals of offsets that exist again.
+    Runnable send = () -> sendPage(held, slaveId, copiedChange, journal.pageAfter(copiedChange, MAX_CHANGES_OF_PAGE, !isSweep));
     if (isSweep || copiedChange < journal.lastChange()) send.run();
     else waitingRequests.put(slaveId, send);
+  }
+
+  private void refuseOutdated(long slaveId, HeldAnswer held) {
+    String refusal = OutdatedPlugIn.refusalOf(slaveId);
+    if (replication.slaves.keepOut(slaveId)) Installation.LOG.error("pollux: {}", refusal);
+    held.refuse(refusal);
   }
 
   private void sendPage(HeldAnswer held, long slaveId, long copiedChange, OffsetJournal.Page page) {

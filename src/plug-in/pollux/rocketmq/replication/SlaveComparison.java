@@ -79,10 +79,6 @@ final class SlaveComparison extends SlaveLoop {
   /** Returns the pause until the next comparison. */
   private long compare(long connection) throws Exception {
     RemotingCommand begun = master.begin();
-    if (begun == null) {
-      report(Installation.LOG::info, "is not compared, because its master has the plug-in of 0.5.0.");
-      return PERIOD_MS;
-    }
     long logEnd = store.log.end();
     LogDifference difference = findFirstLogDifference(logEnd);
     if (difference != null) {

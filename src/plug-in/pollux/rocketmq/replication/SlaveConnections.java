@@ -51,10 +51,16 @@ final class SlaveConnections {
     return connections.stream().filter(other -> other.getSlaveId() != connection.getSlaveId() && other.wasEqual);
   }
 
-  /** A slave's requests for offsets show whether its plug-in compares. That of 0.5.0 does not, and has to join during an upgrade. */
-  void notePlugIn(long slaveId, boolean compares) {
+  /** A slave's requests for offsets show that it has the plug-in, and so must not join before a comparison. */
+  void notePlugIn(long slaveId) {
     SlaveConnection connection = newestOf(slaveId);
-    if (connection != null) connection.fitness.compareAndSet(null, compares ? Fitness.UNPROVEN : Fitness.FIT);
+    if (connection != null) connection.fitness.compareAndSet(null, Fitness.UNPROVEN);
+  }
+
+  /** Keeps the slave out of the sync state set for as long as its connection lasts. Returns whether that is new. */
+  boolean keepOut(long slaveId) {
+    SlaveConnection connection = newestOf(slaveId);
+    return connection != null && connection.fitness.getAndSet(Fitness.DIFFERS) != Fitness.DIFFERS;
   }
 
   /** False for a slave without a connection, because the master cannot tell. */

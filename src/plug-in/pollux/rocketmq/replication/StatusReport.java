@@ -59,12 +59,16 @@ final class StatusReport {
   private void addFault(RemotingCommand command) {
     OwnFault.Fault known = fault.current();
     MasterEpoch epoch = replication.masterEpoch();
+    Following following = replication.following();
     if (epoch != null && epoch.writeCheck.findsHole()) {
       addFault(command, DISK_FULL, "a write to its log has failed, probably because its disk is full");
-    } else if (replication.following() != null && store.isUnwritable()) {
+    } else if (following != null && store.isUnwritable()) {
       addFault(command, DISK_FULL, "its disk is full or cannot be written, so it has stopped replicating");
     } else if (known != null) {
       addFault(command, known.code, known.detail);
+    } else if (following != null && following.offsets.hasOutdatedMaster()) {
+      // This is no OwnFault, whose file would also keep the slave from being elected after a change to the jar of 0.6.0.
+      addFault(command, OutdatedPlugIn.FAULT, OutdatedPlugIn.AT_MASTER);
     }
   }
 

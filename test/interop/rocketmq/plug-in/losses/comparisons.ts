@@ -21,17 +21,6 @@ async function awaitFault({ findings }: Stage, broker: Broker, fault: string): P
   return wasReported;
 }
 
-async function awaitAlert(stage: Stage, name: string, isRaised: boolean): Promise<void> {
-  let names: (string | undefined)[] = [];
-  await eventually(name, async () => {
-    names = (await stage.detail()).alerts.map((alert) => alert.name);
-    return names.includes(name) === isRaised;
-  }).catch(() => {
-    const state = isRaised ? 'is not raised' : 'is not cleared';
-    stage.findings.wrong.push(`the alert ${name} ${state}; the set has the alerts [${names.join(', ')}]`);
-  });
-}
-
 /** Returns whether the nodes have elected the slave after the master's death. */
 async function electsSlave(stage: Stage): Promise<boolean> {
   const outcome = await eventually('the nodes elect the slave, or find no candidate', async () => {
@@ -47,7 +36,7 @@ async function judgeFaultySlave(stage: Stage, fault: string, batch: Batch): Prom
   const { first, second, findings } = stage;
   const wasReported = await awaitFault(stage, second, fault);
   await first.kill();
-  if (wasReported) await awaitAlert(stage, SLAVE_DIFFERS, true);
+  if (wasReported) await stage.awaitAlert(SLAVE_DIFFERS, true);
   if (await electsSlave(stage)) {
     findings.wrong.push(`the nodes have elected ${second.name}, which differs from its master`);
   } else {
@@ -59,7 +48,7 @@ async function judgeFaultySlave(stage: Stage, fault: string, batch: Batch): Prom
     const restartMs = Date.now();
     await stage.repair();
     findings.figure('repaired and a member after', Date.now() - restartMs, 'ms');
-    await awaitAlert(stage, SLAVE_DIFFERS, false);
+    await stage.awaitAlert(SLAVE_DIFFERS, false);
     await stage.elect(second);
   }
   await stage.onShortage('degrade');

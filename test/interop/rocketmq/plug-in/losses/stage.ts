@@ -44,7 +44,7 @@ export const QUICK_REDELIVERY: Settings = {
 /** `settingsOf` gets the broker's position in the set. The first master has the position 0. */
 export const setPlan = (
   settingsOf: (position: number) => Settings,
-  differences: Partial<Pick<SetPlan, 'version' | 'release' | 'idcs'>> = {},
+  differences: Partial<Pick<SetPlan, 'version' | 'release' | 'idcs' | 'formerJar'>> = {},
 ): GroundPlan => ({
   sets: [
     {
@@ -81,7 +81,7 @@ export class Stage {
     );
   }
 
-  /** Tells the slave too, which with the plug-in of 0.5.0 would copy the topic only after up to 12 s. */
+  /** Tells the slave too, so that no row has to wait for its copy of the topic. */
   async createTopic(topic: string): Promise<void> {
     for (const broker of [this.first, this.second]) await createTopic(broker, topic);
   }
@@ -132,6 +132,17 @@ export class Stage {
       `the sync state set has ${count} members`,
       async () => (await this.ground.state(SET)).inSync.length === count,
     );
+  }
+
+  async awaitAlert(name: string, isRaised: boolean): Promise<void> {
+    let names: (string | undefined)[] = [];
+    await eventually(name, async () => {
+      names = (await this.detail()).alerts.map((alert) => alert.name);
+      return names.includes(name) === isRaised;
+    }).catch(() => {
+      const state = isRaised ? 'is not raised' : 'is not cleared';
+      this.findings.wrong.push(`the alert ${name} ${state}; the set has the alerts [${names.join(', ')}]`);
+    });
   }
 
   async awaitElected(broker: Broker): Promise<void> {
