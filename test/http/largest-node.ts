@@ -99,7 +99,8 @@ export function largestNode(groups: number = LIMITS.groups): FakeNode {
   for (const group of loop.state().groups.values()) {
     const observations = observationsOf(group).map((observation) => ({ observation, ageMs: 0 }));
     for (const { observation } of observations) loop.step({ kind: 'observed', observation }, NOW);
-    const message = { kind: 'coordinator', message: { type: 'evidence', observations } } as const;
+    const sender = { appliedIndex: loop.state().appliedIndex, restartedMsAgo: null, heard: [] };
+    const message = { kind: 'coordinator', message: { type: 'evidence', sender, observations } } as const;
     for (const { node } of VOTERS.slice(1)) loop.step({ kind: 'peer', from: node, message }, NOW);
   }
   const ofLoop: Partial<NodeApi> = {

@@ -86,6 +86,7 @@ const messages: readonly BrokerSetMessage[] = [
           priority: 1,
           serves: true,
           grows: false,
+          connectedMs: 0,
           plugIn: {
             fault: { kind: 'later', detail: '' },
             isOutdated: true,

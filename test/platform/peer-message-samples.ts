@@ -161,6 +161,7 @@ const coordinator: readonly PeerMessage[] = [
     kind: 'coordinator',
     message: {
       type: 'evidence',
+      sender: { appliedIndex: 0, restartedMsAgo: null, heard: [] },
       observations: [
         {
           observation: { ref, fresh: false, outcome: { kind: 'answered', answerMs: 0.4, report } },

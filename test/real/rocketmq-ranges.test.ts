@@ -95,7 +95,7 @@ describe('without ranges', () => {
     for (let nth = 0; nth < 200; nth += 1) await client.ask(REQUEST.controllerElectMaster, { fields });
     const tookMs = performance.now() - startedMs;
     const most = Object.values(UNANSWERED_LIMITS).reduce(
-      (sum, { burst, firstTokenMs }) => sum + tier.nodes.length * (burst + tookMs / firstTokenMs),
+      (sum, { burst, refillMs }) => sum + tier.nodes.length * (burst + tookMs / refillMs.first),
       0,
     );
     t.diagnostic(`200 requests caused ${service.connections} connections`);

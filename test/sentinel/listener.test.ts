@@ -3,7 +3,6 @@ import { describe, it, type TestContext } from 'node:test';
 import { epoch, nodeName, replicaId, siteName } from '../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../src/core/primitives/limits.ts';
 import { accepted, refused } from '../../src/core/primitives/refusal.ts';
-import { BUSY_TIMEOUT_LEVEL } from '../../src/core/state/groups/settings.ts';
 import { keyOf, TOKEN } from '../http/fake-node.ts';
 import { NO_LOGIN, openListener } from './open-listener.ts';
 
@@ -255,19 +254,12 @@ describe('Sentinel listener: SENTINEL SET', () => {
     };
   };
 
-  it('sets the detection time while older nodes run, and accepts what pollux decides itself', async (t) => {
-    const { node, set } = await asOperator(t);
-    node.store.featureLevel = BUSY_TIMEOUT_LEVEL - 1;
+  it('sets and shows the busy timeout of the group, and accepts what pollux decides itself', async (t) => {
+    const { node, set, client } = await asOperator(t);
     assert.equal(
-      await set('down-after-milliseconds', '2500', 'quorum', '1', 'parallel-syncs', '5'),
+      await set('down-after-milliseconds', '90000', 'quorum', '1', 'parallel-syncs', '5'),
       '+OK\r\n',
     );
-    assert.equal(node.store.groups.get(keyOf('orders-a'))?.detectionMs, 2_500);
-  });
-
-  it('sets the busy timeout of the group, and shows it', async (t) => {
-    const { node, set, client } = await asOperator(t);
-    assert.equal(await set('down-after-milliseconds', '90000'), '+OK\r\n');
     const group = node.store.groups.get(keyOf('orders-a'));
     assert.deepEqual([group?.patienceMs, group?.detectionMs], [90_000, 1_000]);
     const record = await (await client()).ask('SENTINEL', 'MASTER', 'orders-a');

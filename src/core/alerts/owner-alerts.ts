@@ -56,7 +56,7 @@ export const OWNER_ALERTS = {
     page: 'guides/rate-limits.md',
     meaning: "More messages are written to a topic than its owner's rate limit allows",
     remedy:
-      'Find the producers that ignore the rate limit: on RocketMQ and Kafka, `pollux topic show TOPIC --details` lists the stock producers. Only the SDK (0.2.0 or newer) and the Java library keep to the limit. On RocketMQ and Kafka, `pollux topic stop-writes` closes the topic to producers for a time.',
+      'Find the producers that ignore the rate limit: on RocketMQ and Kafka, `pollux topic show TOPIC --details` lists the stock producers. Only the SDK and the Java library keep to the limit. On RocketMQ and Kafka, `pollux topic stop-writes` closes the topic to producers for a time.',
   },
   writesStopped: {
     ...ofApplication,

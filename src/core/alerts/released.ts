@@ -1,6 +1,6 @@
 /**
- * How alerts were told apart before they had names and subjects: by a code, a cause and a group. Released clients and
- * nodes still read that form, and released nodes still send it.
+ * An alert's code, cause and group, which follow from its name and subject. The node API and the messages between nodes
+ * have these fields, and clients require the code.
  */
 import { type GroupKey, parseGroupKey } from '../primitives/identifiers.ts';
 import type { AlertSubject } from './subject.ts';
@@ -36,7 +36,7 @@ export const nameOfReleased = ({ code, cause }: ReleasedName): string =>
   cause ?? (code === 'deviation' ? 'serverAltered' : code);
 
 /**
- * The group that older clients see in an alert. A subject that belongs to no group gets the pseudo-cluster
+ * The group of an alert. A subject that belongs to no group gets the pseudo-cluster
  * `(tier)`, which cannot collide with a valid name.
  */
 export const releasedGroup = ({ group, idc, node, application }: AlertSubject): GroupKey =>

@@ -13,7 +13,6 @@ import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { findGroup } from '../state/queries.ts';
 import type { BrokerGroup, MetadataState } from '../state/state.ts';
-import { GOVERNANCE_LEVEL } from '../state/state-parts.ts';
 import type { GroupPace } from './effects.ts';
 
 /**
@@ -134,8 +133,7 @@ export class CloseWatch {
       const group = findGroup(state, key);
       const untilMs = group !== null && this.#mayEndEarly(group) ? watched.untilIfInSyncMs : watched.untilMs;
       if (monotonicMs < untilMs || (group !== null && !isSettled(key, untilMs))) continue;
-      // Nodes of an earlier release expect a new probe result about each server twice a second.
-      if (group !== null && (group.kind !== 'redis' || state.featureLevel < GOVERNANCE_LEVEL)) continue;
+      if (group !== null && group.kind !== 'redis') continue;
       this.#close.delete(key);
       if (group !== null) paces.push(steadyPace(group, leads));
     }

@@ -14,6 +14,7 @@ import { LostSites } from '../detection/lost-sites.ts';
 import type { MasterProgress } from '../detection/master-progress.ts';
 import { ObserverReports, PEER_SILENT_MS } from '../detection/observer-reports.ts';
 import { WriteRates } from '../detection/write-rates.ts';
+import { BoundedMap } from '../primitives/bounded-map.ts';
 import type {
   GroupKey,
   Incarnation,
@@ -22,7 +23,7 @@ import type {
   SiteName,
   Term,
 } from '../primitives/identifiers.ts';
-import type { Instant } from '../primitives/instant.ts';
+import { type Instant, pauseMs } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { RateLimit } from '../primitives/rate-limit.ts';
 import { refused } from '../primitives/refusal.ts';
@@ -265,10 +266,9 @@ export class Context {
   }
 
   retryLater(run: GroupRun, id: ReplicaId, now: Instant): void {
-    const failures = run.failures.get(id) ?? 0;
-    run.failures.set(id, failures + 1);
-    const pauseMs = Math.min(CONTROL_RETRY_MS.longest, CONTROL_RETRY_MS.first * 2 ** failures);
-    run.retryAtMs.set(id, now.monotonicMs + pauseMs);
+    const failures = (run.failures.get(id) ?? 0) + 1;
+    run.failures.set(id, failures);
+    run.retryAtMs.set(id, now.monotonicMs + pauseMs(CONTROL_RETRY_MS, failures));
   }
 
   /**
@@ -394,7 +394,9 @@ const CLAIMED_FOR_MS = 5_000;
  * address.
  */
 export function createPreflightClaims() {
-  const claims = new Map<Incarnation, { readonly group: GroupKey; readonly untilMs: number }>();
+  const claims = new BoundedMap<Incarnation, { readonly group: GroupKey; readonly untilMs: number }>(
+    LIMITS.preflightClaims,
+  );
   return {
     /**
      * Claims these processes for a group. If another group has claimed one of them, returns that group and claims
@@ -407,10 +409,6 @@ export function createPreflightClaims() {
         if (other !== undefined && other.group !== group) return other.group;
       }
       for (const process of processes) claims.set(process, { group, untilMs: nowMs + CLAIMED_FOR_MS });
-      for (const oldest of claims.keys()) {
-        if (claims.size <= LIMITS.preflightClaims) break;
-        claims.delete(oldest);
-      }
       return null;
     },
     release(group: GroupKey): void {

@@ -11,6 +11,7 @@
 import { type ReplicaRef, replicaKey } from '../detection/evidence.ts';
 import type { Elapsed } from '../detection/lateness.ts';
 import { assert } from '../primitives/assert.ts';
+import { BoundedMap } from '../primitives/bounded-map.ts';
 import type { GroupKey, NodeName, Term } from '../primitives/identifiers.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import type { ControlAction, ControlOutcome, ControlRequest, ControlResult } from '../promotion/control.ts';
@@ -78,20 +79,18 @@ export type ControlDone = {
  * except for a server's first path, which has the number 0.
  */
 function createPaths() {
-  const paths = new Map<string, { readonly via: NodeName | null; readonly number: number }>();
+  const paths = new BoundedMap<string, { readonly via: NodeName | null; readonly number: number }>(
+    PATHS_KEPT,
+  );
   let unknown = 0;
   return {
     numberOf(server: string, via: NodeName | null, steerId: number): number {
       const last = paths.get(server);
       if (last?.via === via) return last.number;
       const number = last === undefined ? unknown : steerId;
+      // A full map evicts a server. The paths used to it are unknown then, so its next one needs a number above them all.
+      if (last === undefined && paths.size === PATHS_KEPT) unknown = steerId + 1;
       paths.set(server, { via, number });
-      const [oldest] = paths.keys();
-      if (paths.size > PATHS_KEPT && oldest !== undefined) {
-        paths.delete(oldest);
-        // The paths used to a forgotten server are unknown, so its next path needs a number above all earlier ones.
-        unknown = steerId + 1;
-      }
       return number;
     },
     viaOf: (server: string): NodeName | null => paths.get(server)?.via ?? null,

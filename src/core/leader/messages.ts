@@ -44,7 +44,7 @@ const alertSubjectSchema: z.ZodType<AlertSubject> = z.union([
   z.object(ofApplication),
 ]);
 
-/** An alert as the leader sends it to other nodes. Older releases neither read nor send `severity` and `subject`. */
+/** An alert as the leader sends it to other nodes. */
 const sharedAlertSchema = z.object({
   ...ofGroup,
   code: z.enum(ALERT_CODES),
@@ -113,17 +113,16 @@ export type PlugInReport = Message<typeof plugInReportSchema>;
 const heartbeatSeenSchema = brokerPeriodsSchema.extend({
   epoch: z.int(),
   maxOffset: z.bigint(),
-  /** The offset that a master's whole sync state set has confirmed. Nodes of an earlier version leave it out. */
-  confirmOffset: z.bigint().optional(),
+  /** The offset that a master's whole sync state set has confirmed. */
+  confirmOffset: z.bigint(),
   priority: z.int(),
   /** The broker has a role. A broker that still waits for one sends heartbeats too. */
   serves: z.boolean(),
   /** The offset is higher than in the previous heartbeat. */
   grows: z.boolean(),
-  /** For how long the heartbeat's connection has carried heartbeats. Nodes before version 0.6.0 leave it out. */
-  connectedMs: millisecondsSchema.optional(),
-  /** Nodes before version 0.6.0 leave it out. */
-  plugIn: plugInReportSchema.optional(),
+  /** For how long the heartbeat's connection has carried heartbeats. */
+  connectedMs: millisecondsSchema,
+  plugIn: plugInReportSchema,
   ageMs: millisecondsSchema,
 });
 export type HeartbeatSeen = Message<typeof heartbeatSeenSchema>;
@@ -133,7 +132,7 @@ const brokerSeenSchema = brokerRefSchema.extend({
   ageMs: millisecondsSchema,
   /** The connection of that contact has closed since. */
   closed: z.boolean(),
-  /** The broker's newest heartbeat. It is sent from feature level 6 on. */
+  /** The broker's newest heartbeat. It is left out if the node has none, or reports only the contact. */
   heartbeat: heartbeatSeenSchema.optional(),
 });
 export type BrokerSeen = Message<typeof brokerSeenSchema>;
@@ -221,7 +220,7 @@ const nodeReportSchema = z.object({
   /** The tier's recent handovers for slow writes, as far as the sender knows. It is left out if there were none. */
   slowHandovers: z.object({ count: countSchema, lastMsAgo: millisecondsSchema }).optional(),
   heard: z.array(z.object({ node: nodeNameSchema, ageMs: millisecondsSchema })),
-  /** Set while the sender follows a leader. Older releases leave it out. */
+  /** Set while the sender follows a leader. */
   hasLeader: z.literal(true).optional(),
 });
 export type NodeReport = Message<typeof nodeReportSchema>;
@@ -248,8 +247,7 @@ export const coordinatorMessageSchema = z.discriminatedUnion('type', [
   /** The sender's new probe results, which every node keeps for each sender and server. */
   z.object({
     type: z.literal('evidence'),
-    /** The sender's own state. Earlier releases do not send this field, and ignore it. */
-    sender: nodeReportSchema.optional(),
+    sender: nodeReportSchema,
     observations: z.array(sharedObservationSchema).max(LIMITS.groups * LIMITS.replicasPerGroup),
     /** Groups that the leader has under close watch, so that the receiver watches them closely too. */
     closeWatch: z.array(groupKeySchema).max(LIMITS.groups).optional(),

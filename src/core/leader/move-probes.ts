@@ -6,7 +6,6 @@
 import { z } from 'zod';
 import type { Message } from '../detection/message-parts.ts';
 import { LIMITS } from '../primitives/limits.ts';
-import { MOVE_PROBES_LEVEL } from '../state/site-moves/drill-state.ts';
 import type { MetadataState } from '../state/state.ts';
 import { countSchema, nodeNameSchema } from '../state/state-parts.ts';
 
@@ -28,7 +27,7 @@ const probeResultSchema = z.object({
   row: z.string(),
   /** The measurement is null if the node does not probe the group, or for one of the two reasons below. */
   measurement: measurementSchema.nullable(),
-  /** Why the node's probes failed before any was acknowledged. Leaders up to 0.4.0 ignore this field and the next. */
+  /** Why the node's probes failed before any was acknowledged. */
   error: z.string().optional(),
   /** The node has not probed throughout this move, so it may have missed the gap. */
   wasInterrupted: z.literal(true).optional(),
@@ -48,5 +47,5 @@ export type MoveProbesReport = Message<typeof moveProbesSchema>;
  * Whether the nodes write probe messages during a drill. A tier without topics and broker sets manages only Redis
  * caches, to which pollux must not write, so its nodes do not even start their governance workers.
  */
-export const areMovesProbed = ({ featureLevel, topics, namedSets }: MetadataState): boolean =>
-  featureLevel >= MOVE_PROBES_LEVEL && topics.size + namedSets.size > 0;
+export const areMovesProbed = ({ topics, namedSets }: MetadataState): boolean =>
+  topics.size + namedSets.size > 0;

@@ -4,6 +4,7 @@
  * therefore fill the Raft log with copies of the same command.
  */
 
+import { BoundedMap } from '../primitives/bounded-map.ts';
 import type { GroupKey } from '../primitives/identifiers.ts';
 import { type Instant, pauseMs } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
@@ -59,7 +60,7 @@ type Backoff = {
 
 export class RefusedCommands {
   /** The backoffs, keyed by `identityOf` their command. The map is ordered by the last refusal, the oldest first. */
-  readonly #backoffs = new Map<string, Backoff>();
+  readonly #backoffs = new BoundedMap<string, Backoff>(COMMANDS_KEPT);
   /** The command types that the leader's rules have proposed. Other types come only from clients, and need no backoff. */
   readonly #ownTypes = new Set<CommandType>();
   #nowMs = Number.NEGATIVE_INFINITY;
@@ -67,7 +68,7 @@ export class RefusedCommands {
   tick({ monotonicMs }: Instant): void {
     this.#nowMs = monotonicMs;
     for (const [identity, { untilMs }] of this.#backoffs) {
-      if (this.#backoffs.size <= COMMANDS_KEPT && monotonicMs < untilMs + RESET_AFTER_MS) return;
+      if (monotonicMs < untilMs + RESET_AFTER_MS) return;
       this.#backoffs.delete(identity);
     }
   }

@@ -10,7 +10,7 @@ import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import type { Command } from '../state/command.ts';
 import type { MetadataState } from '../state/state.ts';
 import { isSucceededBy } from '../state/tier/succession.ts';
-import { SUCCESSION_LEVEL, type Successor } from '../state/tier/succession-state.ts';
+import type { Successor } from '../state/tier/succession-state.ts';
 import type { ClientRequest } from './requests.ts';
 
 const PROPOSE_AGAIN_MS = 1_000;
@@ -80,8 +80,7 @@ export class Replacement {
   /** The command that tells the other nodes, if it is due. */
   takeCommand(nowMs: number): Command | null {
     const successor = this.successor();
-    const state = this.#state();
-    if (successor === null || state.successor !== null || state.featureLevel < SUCCESSION_LEVEL) return null;
+    if (successor === null || this.#state().successor !== null) return null;
     if (nowMs < this.#proposeDueMs) return null;
     this.#proposeDueMs = nowMs + PROPOSE_AGAIN_MS;
     return { type: 'tier.noteSuccessor', successor };

@@ -19,7 +19,7 @@ import { checkCommand } from '../state/command-codec.ts';
 import { groupLoginSchema } from '../state/groups/access-state.ts';
 import { takeoverTermsSchema } from '../state/groups/from-sentinels.ts';
 import { replicaOrderSchema } from '../state/groups/server-changes.ts';
-import { SERVER_NOTES_LEVEL, settingValuesSchema } from '../state/groups/server-notes-state.ts';
+import { settingValuesSchema } from '../state/groups/server-notes-state.ts';
 import { rotationTermsSchema } from '../state/rotations/report-state.ts';
 import { drillKindSchema } from '../state/site-moves/drill-state.ts';
 import { declaredReplicaSchema, groupDeclarationShape } from '../state/state.ts';
@@ -116,8 +116,8 @@ export type GroupPlan = {
     readonly error: string | null;
   }[];
   readonly problems: readonly PlanFinding[];
-  /** Findings that do not prevent the adoption. A leader of an older release sends none. */
-  readonly warnings?: readonly PlanFinding[];
+  /** Findings that do not prevent the adoption. */
+  readonly warnings: readonly PlanFinding[];
   readonly survives: readonly SurvivalRow[];
   readonly waitCount: number;
 };
@@ -202,7 +202,7 @@ export const forwardedRequestSchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('propose'), command: commandSchema, untilApplied: z.boolean().optional() }),
   /**
    * Answered once this node has applied everything that was committed before the request. With `isLeaseEnough`, a leader that
-   * holds its lease answers without asking a majority; followers use that to learn how stale they are. Older leaders ignore it.
+   * holds its lease answers without asking a majority; followers use that to learn how stale they are.
    */
   z.object({ type: z.literal('readBarrier'), isLeaseEnough: unchecked<true>().exactOptional() }),
   /** Runs preflight, then commits unless `planOnly`. The reply follows the commit; the adoption continues after it. */
@@ -306,7 +306,7 @@ export const forwardedRequestSchema = z.discriminatedUnion('type', [
 export type ClientRequest = Message<typeof forwardedRequestSchema> | MaintenanceRequest;
 
 export type ReplyValue =
-  /** Only the reply to `member.join` has the entry's `term`. A leader of an older release leaves it out. */
+  /** Only the reply to `member.join` has the entry's `term`. */
   | { readonly kind: 'committed'; readonly index: number; readonly term?: number }
   | { readonly kind: 'memberPlan'; readonly plan: MemberPlan }
   | { readonly kind: 'current'; readonly index: number }
@@ -343,16 +343,3 @@ export type ReplyValue =
   | SessionReply;
 
 export type ClientReply = Result<ReplyValue>;
-
-/**
- * Refuses a request to align settings until all nodes are upgraded. A leader of an older release would ignore
- * `alignSettings`, and would close the connection on receiving `alignGroup`.
- */
-export function checkAlignmentLevel(request: ClientRequest, featureLevel: number): Result<null> {
-  const aligns =
-    request.type === 'alignGroup' || ('alignSettings' in request && request.alignSettings === true);
-  if (!aligns || featureLevel >= SERVER_NOTES_LEVEL) return accepted(null);
-  const why =
-    'The tier aligns no servers before its upgrade is finished: run `pollux tier upgrade finish`, then try again.';
-  return refused('upgradeUnfinished', why);
-}

@@ -45,7 +45,7 @@ export type BrokerAsk =
       readonly syncStateSet: readonly number[];
       readonly syncStateSetEpoch: number;
     }
-  /** EXCHANGE_BROKER_HA_INFO (906): gives a slave the address for its next replication connection. From feature level 10 on. */
+  /** EXCHANGE_BROKER_HA_INFO (906): gives a slave the address for its next replication connection. */
   | { readonly kind: 'replicateFrom'; readonly masterAddress: string; readonly haAddress: string }
   | MoveAsk
   /** NOTIFY_MIN_BROKER_ID_CHANGE (905): the broker with the smallest id acts as master. No other node relays it. */
@@ -72,7 +72,7 @@ export type RocketmqProbeAnswer =
       readonly maxOffset: bigint | null;
       readonly brokerId: number | null;
       readonly brokerName: string | null;
-      /** Null if the broker reports none. Left out by a relaying node of a release that does not read faults. */
+      /** Null if the broker reports none. Left out if the answer's body is unreadable. */
       readonly fault?: BrokerFault | null | undefined;
     }
   /** The positive answer to any other request. */

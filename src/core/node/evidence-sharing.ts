@@ -99,7 +99,7 @@ export class EvidenceSharing {
     const context = this.#context;
     const silentMs = context.observerReports.silentForMs(from, now.monotonicMs);
     // A node that was silent, or has restarted since its last message, needs all results again.
-    if (silentMs >= Math.min(PEER_SILENT_MS, message.sender?.restartedMsAgo ?? Infinity))
+    if (silentMs >= Math.min(PEER_SILENT_MS, message.sender.restartedMsAgo ?? Infinity))
       for (const shared of this.#shared.values()) this.#repeats.add(shared);
     const declared = message.observations.filter(({ observation }) => isDeclared(context, observation.ref));
     if (context.leadership.leading)

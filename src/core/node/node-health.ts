@@ -124,13 +124,10 @@ export class NodeWatch {
     return this.#ownReport(now);
   }
 
-  receive(from: NodeName, report: NodeReport | undefined, now: Instant): void {
-    if (report === undefined) this.#received.delete(from);
-    else {
-      const entriesAhead = report.appliedIndex - this.#context.state().appliedIndex;
-      this.#received.set(from, { report, atMs: now.monotonicMs, entriesAhead });
-      this.handoverBackoff.receive(report.slowHandovers, now);
-    }
+  receive(from: NodeName, report: NodeReport, now: Instant): void {
+    const entriesAhead = report.appliedIndex - this.#context.state().appliedIndex;
+    this.#received.set(from, { report, atMs: now.monotonicMs, entriesAhead });
+    this.handoverBackoff.receive(report.slowHandovers, now);
   }
 
   view(now: Instant): NodesView {

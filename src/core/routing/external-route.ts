@@ -5,7 +5,6 @@ import type { SiteName } from '../primitives/identifiers.ts';
 import { groupsOf } from '../primitives/queue-counts.ts';
 import { proxiesOf, readersOfProxiedTopic } from '../state/rocketmq/proxies.ts';
 import type { ExternalCluster, MetadataState, Topic } from '../state/state.ts';
-import { TOPICS_LEVEL } from '../state/state-parts.ts';
 
 export type ExternalRoute = NonNullable<RouteAnswer['external']>;
 
@@ -69,11 +68,7 @@ export function proxiedRouteOf(
   return {
     clusters: [{ name, kind: 'rocketmq', addresses, writable }],
     readers: readers.flatMap(({ name, isPrepared }) => (isPrepared ? { name, hasMoved: false } : [])),
-    // Below this level the leader prepares no group, and a consumer must not wait for that in silence.
-    unprepared:
-      state.featureLevel < TOPICS_LEVEL
-        ? []
-        : readers.flatMap(({ name, isPrepared }) => (isPrepared ? [] : name)),
+    unprepared: readers.flatMap(({ name, isPrepared }) => (isPrepared ? [] : name)),
     closed: null,
   };
 }

@@ -21,7 +21,6 @@ import {
 import { placeOf } from '../state/rocketmq/topic-places.ts';
 import { hasWriteQueues, isOrderedTopic, mayRedirect, ruleOfTopic } from '../state/rocketmq/topic-queries.ts';
 import type { MetadataState } from '../state/state.ts';
-import { GOVERNANCE_LEVEL } from '../state/state-parts.ts';
 
 const { write: WRITE, readWrite: READ_AND_WRITE } = PERMISSION_BITS;
 
@@ -120,15 +119,10 @@ function lacksSlaves({ brokerSets }: MetadataState, { set }: Place): boolean {
   return controlled !== undefined && (writeRefusalOf(controlled) !== null || controlled.isBlocked === true);
 }
 
-/**
- * Whether a drill is moving the set's master. Always false below `GOVERNANCE_LEVEL`, where a move does not raise
- * `brokersRevision` and a cached route would miss it.
- */
+/** Whether a drill is moving the set's master. */
 function isMoving(state: MetadataState, { set }: Place): boolean {
   const controlled = state.brokerSets.get(set.name);
-  return (
-    controlled !== undefined && state.featureLevel >= GOVERNANCE_LEVEL && isBeingMoved(state, controlled)
-  );
+  return controlled !== undefined && isBeingMoved(state, controlled);
 }
 
 const withoutWrites = ({ set, queues }: Place): Place => ({

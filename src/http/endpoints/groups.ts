@@ -281,7 +281,7 @@ export const planView = (plan: GroupPlan): GroupPlanAnswer => ({
     inspection: server.inspection === null ? null : inspectionView(server.inspection),
   })),
   problems: [...plan.problems],
-  warnings: [...(plan.warnings ?? [])],
+  warnings: [...plan.warnings],
   survives: [...plan.survives],
 });
 

@@ -7,7 +7,10 @@
  * routine probes drain it. So a node that gets a broker's heartbeats but cannot connect to it can still probe
  * at once when the leader asks for confirmation.
  */
+
 import type { BrokerAsk, MoveAsk } from '../../core/leader/rocketmq-port.ts';
+import { BoundedMap } from '../../core/primitives/bounded-map.ts';
+import { pauseMs } from '../../core/primitives/instant.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 
 type Kind = Exclude<BrokerAsk, MoveAsk>['kind'];
@@ -17,10 +20,10 @@ type Kind = Exclude<BrokerAsk, MoveAsk>['kind'];
  * connection beyond the burst. Role changes may be delayed longer, because brokers also poll for their role.
  */
 export const UNANSWERED_LIMITS = {
-  probe: { atOnce: 3, burst: 12, firstTokenMs: 500, longestTokenMs: 2_000 },
-  changeRole: { atOnce: 1, burst: 4, firstTokenMs: 2_000, longestTokenMs: 60_000 },
-  replicateFrom: { atOnce: 1, burst: 4, firstTokenMs: 2_000, longestTokenMs: 60_000 },
-  changeActingMaster: { atOnce: 1, burst: 4, firstTokenMs: 2_000, longestTokenMs: 60_000 },
+  probe: { atOnce: 3, burst: 12, refillMs: { first: 500, longest: 2_000 } },
+  changeRole: { atOnce: 1, burst: 4, refillMs: { first: 2_000, longest: 60_000 } },
+  replicateFrom: { atOnce: 1, burst: 4, refillMs: { first: 2_000, longest: 60_000 } },
+  changeActingMaster: { atOnce: 1, burst: 4, refillMs: { first: 2_000, longest: 60_000 } },
 } as const;
 
 type Bucket = { tokens: number; filledAtMs: number; dials: number; open: number };
@@ -30,17 +33,15 @@ export class DialBackoff {
    * The addresses that have answered, and the token buckets of the others, both in least-recently-used order. They are
    * separate, so that silent addresses cannot evict a real broker.
    */
-  readonly #answered = new Set<string>();
-  readonly #buckets = new Map<string, Bucket>();
+  readonly #answered = new BoundedMap<string, true>(LIMITS.brokersTracked);
+  readonly #buckets = new BoundedMap<string, Bucket>(LIMITS.brokersTracked);
 
   hasAnswered(address: string): boolean {
     return this.#answered.has(address);
   }
 
   answered(address: string): void {
-    this.#answered.delete(address);
-    this.#answered.add(address);
-    forgetOldest(this.#answered);
+    this.#answered.set(address, true);
   }
 
   /**
@@ -49,13 +50,11 @@ export class DialBackoff {
    */
   begin(address: string, kind: Kind, nowMs: number): (() => void) | null {
     if (this.#answered.has(address)) return () => undefined;
-    const { atOnce, burst, firstTokenMs, longestTokenMs } = UNANSWERED_LIMITS[kind];
+    const { atOnce, burst, refillMs } = UNANSWERED_LIMITS[kind];
     const key = `${kind} ${address}`;
     const bucket = this.#buckets.get(key) ?? { tokens: burst, filledAtMs: nowMs, dials: 0, open: 0 };
-    this.#buckets.delete(key);
     this.#buckets.set(key, bucket);
-    forgetOldest(this.#buckets);
-    const tokenMs = Math.min(longestTokenMs, firstTokenMs * 2 ** Math.max(0, bucket.dials - burst));
+    const tokenMs = pauseMs(refillMs, bucket.dials - burst + 1);
     bucket.tokens = Math.min(burst, bucket.tokens + (nowMs - bucket.filledAtMs) / tokenMs);
     bucket.filledAtMs = nowMs;
     if (bucket.tokens < 1 || bucket.open >= atOnce) return null;
@@ -66,10 +65,4 @@ export class DialBackoff {
       bucket.open -= 1;
     };
   }
-}
-
-function forgetOldest(kept: Set<string> | Map<string, Bucket>): void {
-  if (kept.size <= LIMITS.brokersTracked) return;
-  const [oldest = ''] = kept.keys();
-  kept.delete(oldest);
 }

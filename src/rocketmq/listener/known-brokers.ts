@@ -7,6 +7,7 @@
 import type { BrokerHeard } from '../../core/failover/rocketmq/evidence.ts';
 import type { NodeApi } from '../../core/node/node-api.ts';
 import type { ClockPort } from '../../core/node/ports.ts';
+import { BoundedMap } from '../../core/primitives/bounded-map.ts';
 import type { GroupName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 
@@ -29,7 +30,7 @@ export class KnownBrokers {
   readonly #clock: ClockPort;
   readonly #ofChannel = new Map<number, Map<string, Spoken>>();
   /** Until when each broker counts as alive. The map is ordered by last heartbeat, the oldest first. */
-  readonly #living = new Map<string, Living>();
+  readonly #living = new BoundedMap<string, Living>(LIMITS.rocketmqBrokersHeard);
 
   constructor(nodeApi: Pick<NodeApi, 'brokerHeard'>, clock: ClockPort) {
     this.#nodeApi = nodeApi;
@@ -95,11 +96,6 @@ export class KnownBrokers {
 
   #lives(key: string, timeoutMs: number, channel: number): void {
     const untilMs = this.#clock.now().monotonicMs + (timeoutMs > 0 ? timeoutMs : HEARTBEAT_TIMEOUT_MS);
-    this.#living.delete(key);
     this.#living.set(key, { untilMs, channel });
-    for (const oldest of this.#living.keys()) {
-      if (this.#living.size <= LIMITS.rocketmqBrokersHeard) break;
-      this.#living.delete(oldest);
-    }
   }
 }

@@ -4,6 +4,7 @@
  * no longer has the problem, or until no registration has contained it for a while.
  */
 
+import { BoundedMap } from '../../core/primitives/bounded-map.ts';
 import type { GroupName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import { byText } from '../../core/primitives/lists.ts';
@@ -32,7 +33,7 @@ const beginningOf = (topic: string, characters: number): string =>
   topic.length <= characters ? topic : `${Buffer.from(topic.slice(0, characters)).toString()}...`;
 
 export class LeftOutTopics {
-  readonly #ofSet = new Map<GroupName, Collected>();
+  readonly #ofSet = new BoundedMap<GroupName, Collected>(LIMITS.brokerSets);
 
   /**
    * The set's new record of rejected topics (`leftOut`) after this registration. Null clears the record, and undefined
@@ -57,20 +58,12 @@ export class LeftOutTopics {
       if (topics.has(key) || topics.size < MOST_TOPICS) topics.set(key, { why, atMs: nowMs });
     }
     if (topics.size === 0 && set.leftOut === undefined) return undefined;
-    this.#keep(name, collected);
+    this.#ofSet.set(name, collected);
     // A node that has just started has not seen all parts of a split registration yet.
     const knowsAll = isWhole || nowMs - collected.sinceMs >= REMEMBERED_MS;
     if (!knowsAll && topics.size <= (set.leftOut?.count ?? 0)) return undefined;
     const note = noteOf(topics);
     return canonicalJson(note) === canonicalJson(set.leftOut ?? null) ? undefined : note;
-  }
-
-  #keep(name: GroupName, collected: Collected): void {
-    this.#ofSet.set(name, collected);
-    for (const oldest of this.#ofSet.keys()) {
-      if (this.#ofSet.size <= LIMITS.brokerSets) break;
-      this.#ofSet.delete(oldest);
-    }
   }
 }
 

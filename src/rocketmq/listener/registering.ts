@@ -9,11 +9,7 @@ import { sum } from '../../core/primitives/lists.ts';
 import { accepted, type Result, refused } from '../../core/primitives/refusal.ts';
 import type { BrokerSetCommand } from '../../core/state/rocketmq/broker-set-command.ts';
 import { hasNewMaster } from '../../core/state/rocketmq/broker-set-queries.ts';
-import {
-  type DataVersion,
-  type LeftOutTopic,
-  REGISTRATIONS_LEVEL,
-} from '../../core/state/rocketmq/broker-set-state.ts';
+import type { DataVersion, LeftOutTopic } from '../../core/state/rocketmq/broker-set-state.ts';
 import {
   newsIn,
   planDrops,
@@ -172,7 +168,6 @@ function read({ listener, request }: RemotingCall, { header, checksum }: Outline
   const head = headOf(header, body.dataVersion);
   const drops =
     listener.options.deleteTopicWithBrokerRegistration === true &&
-    state.featureLevel >= REGISTRATIONS_LEVEL &&
     head.brokerId === 0 &&
     !hasNewMaster(state, head.name, listener.clock.now().wallMs, RESTORING_MS);
   const gone = drops ? goneTopics(state, request, head, skippedCount, reported) : [];
@@ -442,8 +437,7 @@ function noteLeftOut(
 ): NowOrLater<Result<null>> {
   const state = listener.nodeApi.state();
   const set = state.namedSets.get(name);
-  if (set === undefined || topicAuthorOf(set) !== address || state.featureLevel < REGISTRATIONS_LEVEL)
-    return TAKEN;
+  if (set === undefined || topicAuthorOf(set) !== address) return TAKEN;
   const nowMs = listener.clock.now().monotonicMs;
   const leftOut = listener.leftOut.noteAfter(state, set, { leftOut: topics, isWhole }, nowMs);
   if (leftOut === undefined) return TAKEN;

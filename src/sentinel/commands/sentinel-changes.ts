@@ -7,7 +7,7 @@ import { matchesGlob } from '../../core/primitives/glob.ts';
 import { clusterName, type GroupName, groupKey, groupName } from '../../core/primitives/identifiers.ts';
 import { GROUP_DEFAULTS, LIMITS } from '../../core/primitives/limits.ts';
 import { notGivenBack } from '../../core/state/groups/releases.ts';
-import { BUSY_TIMEOUT_LEVEL, changeOf } from '../../core/state/groups/settings.ts';
+import { changeOf } from '../../core/state/groups/settings.ts';
 import type { BrokerGroup } from '../../core/state/state.ts';
 import { array, bulks, error, integer, OK, record, type SentinelReply } from '../reply.ts';
 import {
@@ -211,8 +211,8 @@ function wishOf(options: readonly string[]): Wish | SentinelReply {
 }
 
 /**
- * SENTINEL SET commits `down-after-milliseconds` as the group's busy timeout (`patienceMs`). Until an upgrade has
- * enabled busy timeouts, it sets `detectionMs` instead. Nothing is changed unless all options are valid.
+ * SENTINEL SET commits `down-after-milliseconds` as the group's busy timeout (`patienceMs`). Nothing is changed
+ * unless all options are valid.
  */
 export const set: SentinelCommand = {
   name: 'sentinel|set',
@@ -224,14 +224,12 @@ export const set: SentinelCommand = {
     const wish = wishOf(words.slice(1));
     if ('kind' in wish) return wish;
     if (wish.downAfterMs === null) return OK;
-    const setting =
-      listener.nodeApi.state().featureLevel >= BUSY_TIMEOUT_LEVEL ? 'patienceMs' : 'detectionMs';
     const reply = await listener.nodeApi.submit({
       type: 'propose',
       command: {
         type: 'group.set',
         key: group.key,
-        ...changeOf({ [setting]: wish.downAfterMs }),
+        ...changeOf({ patienceMs: wish.downAfterMs }),
         by: operatorOf(call),
         wallMs: listener.clock.now().wallMs,
       },

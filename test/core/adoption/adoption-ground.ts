@@ -50,6 +50,7 @@ export class Ground {
         },
       ],
       problems,
+      warnings: [],
       survives: [],
       waitCount: 1,
     };

@@ -499,7 +499,14 @@ describe('inbox', () => {
   test('only consensus waits for the disk, and of it nothing that may be stepped ahead', () => {
     const from = nodeName('b');
     const raft = { kind: 'raft', message: { type: 'timeoutNow', term: 1 } } as const;
-    const evidence = { kind: 'coordinator', message: { type: 'evidence', observations: [] } } as const;
+    const evidence = {
+      kind: 'coordinator',
+      message: {
+        type: 'evidence',
+        sender: { appliedIndex: 0, restartedMsAgo: null, heard: [] },
+        observations: [],
+      },
+    } as const;
     const waits = (input: NodeInput, mayStepAhead: boolean): boolean =>
       waitsForDisk(input, { mayStepAhead: () => mayStepAhead });
     assert.equal(waits(tick, true), true);

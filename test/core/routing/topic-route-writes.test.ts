@@ -5,7 +5,7 @@ import { epoch, groupKey, replicaId, type SiteName } from '../../../src/core/pri
 import { isWritable, routeOfTopic } from '../../../src/core/routing/topic-route.ts';
 import type { Command } from '../../../src/core/state/command.ts';
 import { EVERY_TOPIC, type TopicNear } from '../../../src/core/state/rocketmq/broker-set-state.ts';
-import { GOVERNANCE_LEVEL } from '../../../src/core/state/state-parts.ts';
+import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import {
   AUTHOR,
   addressOf,
@@ -38,10 +38,10 @@ const rule = (near: TopicNear): Command => ({
 });
 
 /** The tier elects for broker-a, whose master is in idc-a. broker-b has a fixed master in idc-b. */
-const twoSets = (near: TopicNear = 'prefer', level = GOVERNANCE_LEVEL): Ledger =>
+const twoSets = (near: TopicNear = 'prefer'): Ledger =>
   new Ledger().accept(
     bootstrap,
-    { type: 'tier.raiseLevel', level },
+    { type: 'tier.raiseLevel', level: FEATURE_LEVEL },
     applyId(1),
     applyId(2),
     elect(1, 0),
@@ -126,9 +126,8 @@ test('a moving set is closed for topics without a rule too, and opens when its m
   assert.deepEqual(seenFrom(ledger, null).writes, BOTH);
 });
 
-test('a moving set stays open by the rule everywhere, and before the upgrade is finished', () => {
-  for (const ledger of [twoSets('everywhere'), twoSets('client', GOVERNANCE_LEVEL - 1)])
-    assert.deepEqual(seenFrom(ledger.accept(drillBegin(), MOVE), IDC_A).writes, BOTH);
+test('a moving set stays open by the rule everywhere', () => {
+  assert.deepEqual(seenFrom(twoSets('everywhere').accept(drillBegin(), MOVE), IDC_A).writes, BOTH);
 });
 
 const STATIC_PART = {

@@ -17,7 +17,15 @@ async function opened() {
   const listener = await openListener(node, idcOf, undefined, sentinels);
   node.answer = ({ type, ...request }) => {
     assert.equal(type, 'addGroup');
-    const plan = { fit: true, master: null, servers: [], problems: [], survives: [], waitCount: 1 };
+    const plan = {
+      fit: true,
+      master: null,
+      servers: [],
+      problems: [],
+      warnings: [],
+      survives: [],
+      waitCount: 1,
+    };
     return 'planOnly' in request && request.planOnly
       ? accepted({ kind: 'plan', plan })
       : accepted({ kind: 'committed', index: 77 });

@@ -167,6 +167,7 @@ describe('groups', () => {
           },
         ],
         problems: [{ replica: null, code: 'x', message: 'y' }],
+        warnings: [],
         survives: [{ failure: 'master', outcome: 'zeroLoss', writesStop: false, detail: '' }],
         waitCount: 1,
       };

@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, it } from 'node:test';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
-import { REGISTRATIONS_LEVEL } from '../../../src/core/state/rocketmq/broker-set-state.ts';
 import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { ReadBodies } from '../../../src/rocketmq/listener/read-bodies.ts';
 import {
@@ -20,8 +19,8 @@ const parsed = ['a', 'b'].map((prefix, key) => ({ key, names: namesOf(prefix), b
 const whole = registration(1, { topics: [alike([...namesOf('a'), ...namesOf('b')])] });
 const change = (topics: readonly string[]) => registration(1, { topics: [alike(topics, { permission: 4 })] });
 
-function compared(level = FEATURE_LEVEL) {
-  const ledger = new Ledger().accept({ type: 'tier.raiseLevel', level }, whole);
+function compared() {
+  const ledger = new Ledger().accept({ type: 'tier.raiseLevel', level: FEATURE_LEVEL }, whole);
   const bodies = new ReadBodies();
   bodies.keep(ledger.store, whole, { skipped: [], parsed, checksum: CHECKSUM });
   const known = () => [
@@ -62,14 +61,6 @@ describe('what a node has compared', () => {
   it('is forgotten where the set has left and come back', () => {
     const { ledger, known } = compared();
     ledger.accept({ type: 'registration.remove', name: BROKER_A, address: addressOf(1) }, registration(1));
-    assert.deepEqual(known(), [false]);
-  });
-
-  it('is forgotten at any change of the topics before the upgrade is finished', () => {
-    const { ledger, known } = compared(REGISTRATIONS_LEVEL - 1);
-    ledger.accept(whole);
-    assert.deepEqual(known(), [true, 'a-0', 'b-0']);
-    ledger.accept(change(['b-7']));
     assert.deepEqual(known(), [false]);
   });
 

@@ -5,10 +5,7 @@ import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import { accepted } from '../../../src/core/primitives/refusal.ts';
 import { finish } from '../../../src/core/primitives/steps.ts';
 import { StateBudget } from '../../../src/core/state/budget.ts';
-import { checkLevel } from '../../../src/core/state/command.ts';
-import { REGISTRATIONS_LEVEL } from '../../../src/core/state/rocketmq/broker-set-state.ts';
 import { restoreSnapshot } from '../../../src/core/state/snapshot.ts';
-import { FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { LeftOutTopics } from '../../../src/rocketmq/listener/left-out-topics.ts';
 import type { RocketmqListenerOptions } from '../../../src/rocketmq/listener/ports.ts';
 import { REQUEST, RESPONSE } from '../../../src/rocketmq/wire/codes.ts';
@@ -22,21 +19,17 @@ const numbered = (count: number, prefix = 'topic'): string[] =>
   Array.from({ length: count }, (_, nth) => `${prefix}-${nth}`);
 
 type Terms = {
-  readonly level?: number;
   readonly topicBytes?: number;
   readonly options?: Partial<RocketmqListenerOptions>;
 };
 
-/** A listener before a node that has a feature level and a byte budget. */
-async function opened(t: TestContext, { level = FEATURE_LEVEL, topicBytes, options }: Terms = {}) {
+/** A listener before a node that has a byte budget. */
+async function opened(t: TestContext, { topicBytes, options }: Terms = {}) {
   const { node, client, bugs } = await openListener(t, options);
   t.after(() => assert.deepEqual(bugs, []));
-  node.store.featureLevel = level;
   const limits = { ...LIMITS, rocketmqTopicBytes: topicBytes ?? LIMITS.rocketmqTopicBytes };
   const budget = finish(StateBudget.measure(node.store, limits));
   node.apply = (command) => {
-    const known = checkLevel(command, level);
-    if (!known.ok) return known;
     node.store.appliedIndex += 1;
     const applied = budget.apply(command);
     return applied.ok ? accepted({ kind: 'committed', index: node.store.appliedIndex }) : applied;
@@ -59,66 +52,64 @@ async function opened(t: TestContext, { level = FEATURE_LEVEL, topicBytes, optio
   };
 }
 
-for (const level of [0, FEATURE_LEVEL]) {
-  describe(`bodies with one data version, at feature level ${level}`, () => {
-    it('are all taken where topics are made at once', async (t) => {
-      const { register, topics } = await opened(t, { level });
-      await register({ topics: ['A', 'B'] });
-      await register({ topics: ['C'], counter: 3 });
-      await register({ topics: ['D'], counter: 3 });
-      assert.deepEqual(topics(), ['A', 'B', 'C', 'D']);
-    });
-
-    it('bring a topic whose own registration was lost, with or without a checksum', async (t) => {
-      const { register, isRouted } = await opened(t, { level });
-      const many = numbered(2_000);
-      for (const [counter, fields] of [
-        [3, {}],
-        [5, { bodyCrc32: 0 }],
-      ] as const) {
-        await register({ topics: many, counter, fields });
-        await register({ topics: [...many, `lost-${counter}`], counter, fields });
-        assert.ok(await isRouted(`lost-${counter}`));
-      }
-    });
-
-    for (const compress of [false, true])
-      it(`are all taken as ${compress ? 'compressed' : 'plain'} parts, and cost no commit the next time`, async (t) => {
-        const { node, register, topics } = await opened(t, { level });
-        const parts = ['a', 'b', 'c'].map((prefix) => numbered(100, prefix));
-        for (const part of [...parts, ...parts]) await register({ topics: part, compress });
-        assert.equal(topics().length, 300);
-        assert.equal(node.submitted.length, parts.length);
-      });
-
-    it('cost one commit where one part has changed; a version without a change is committed the second time', async (t) => {
-      const { node, register, isRouted } = await opened(t, { level });
-      const first = numbered(100, 'a');
-      const second = numbered(100, 'b');
-      const counterInState = () => node.store.registrations.get(A.address)?.dataVersion.counter;
-      for (const topics of [first, second]) await register({ topics, counter: 1 });
-      for (const topics of [first, [...second, 'new']]) await register({ topics, counter: 2 });
-      assert.deepEqual([node.submitted.length, await isRouted('new')], [3, true]);
-      const committed = counterInState();
-      await register({ topics: first, counter: 3 });
-      assert.equal(counterInState(), committed);
-      await register({ topics: first, counter: 3 });
-      assert.notEqual(counterInState(), committed);
-    });
-
-    it('change a topic, and change it back', async (t) => {
-      const { node, register } = await opened(t, { level });
-      const many = numbered(200);
-      for (const queues of [4, 8]) {
-        await register({ topics: many });
-        await register({ topics: ['topic-70'], queues });
-        assert.equal(node.store.topicQueues.get('topic-70')?.[0]?.writeQueues, queues);
-      }
-      await register({ topics: many });
-      assert.equal(node.store.topicQueues.get('topic-70')?.[0]?.writeQueues, 4);
-    });
+describe('bodies with one data version', () => {
+  it('are all taken where topics are made at once', async (t) => {
+    const { register, topics } = await opened(t);
+    await register({ topics: ['A', 'B'] });
+    await register({ topics: ['C'], counter: 3 });
+    await register({ topics: ['D'], counter: 3 });
+    assert.deepEqual(topics(), ['A', 'B', 'C', 'D']);
   });
-}
+
+  it('bring a topic whose own registration was lost, with or without a checksum', async (t) => {
+    const { register, isRouted } = await opened(t);
+    const many = numbered(2_000);
+    for (const [counter, fields] of [
+      [3, {}],
+      [5, { bodyCrc32: 0 }],
+    ] as const) {
+      await register({ topics: many, counter, fields });
+      await register({ topics: [...many, `lost-${counter}`], counter, fields });
+      assert.ok(await isRouted(`lost-${counter}`));
+    }
+  });
+
+  for (const compress of [false, true])
+    it(`are all taken as ${compress ? 'compressed' : 'plain'} parts, and cost no commit the next time`, async (t) => {
+      const { node, register, topics } = await opened(t);
+      const parts = ['a', 'b', 'c'].map((prefix) => numbered(100, prefix));
+      for (const part of [...parts, ...parts]) await register({ topics: part, compress });
+      assert.equal(topics().length, 300);
+      assert.equal(node.submitted.length, parts.length);
+    });
+
+  it('cost one commit where one part has changed; a version without a change is committed the second time', async (t) => {
+    const { node, register, isRouted } = await opened(t);
+    const first = numbered(100, 'a');
+    const second = numbered(100, 'b');
+    const counterInState = () => node.store.registrations.get(A.address)?.dataVersion.counter;
+    for (const topics of [first, second]) await register({ topics, counter: 1 });
+    for (const topics of [first, [...second, 'new']]) await register({ topics, counter: 2 });
+    assert.deepEqual([node.submitted.length, await isRouted('new')], [3, true]);
+    const committed = counterInState();
+    await register({ topics: first, counter: 3 });
+    assert.equal(counterInState(), committed);
+    await register({ topics: first, counter: 3 });
+    assert.notEqual(counterInState(), committed);
+  });
+
+  it('change a topic, and change it back', async (t) => {
+    const { node, register } = await opened(t);
+    const many = numbered(200);
+    for (const queues of [4, 8]) {
+      await register({ topics: many });
+      await register({ topics: ['topic-70'], queues });
+      assert.equal(node.store.topicQueues.get('topic-70')?.[0]?.writeQueues, queues);
+    }
+    await register({ topics: many });
+    assert.equal(node.store.topicQueues.get('topic-70')?.[0]?.writeQueues, 4);
+  });
+});
 
 describe('a long body that comes again with another data version', () => {
   const first = numbered(1_000, 'a');
@@ -188,17 +179,6 @@ describe('an odd topic', () => {
     assert.deepEqual([topics(), set()?.leftOut?.named], [['A', 'B'], [{ topic: 'C', why: 'settings' }]]);
   });
 
-  it('is one that older nodes could not read, before the upgrade is finished', async (t) => {
-    const { register, topics, set, connection } = await opened(t, { level: REGISTRATIONS_LEVEL - 1 });
-    await register({ topics: ['A', 'r'.repeat(300), POP_RETRY] });
-    assert.deepEqual(
-      [topics(), set()?.leftOut, set()?.rewrites],
-      [['A', 'r'.repeat(300)], undefined, undefined],
-    );
-    const { remark } = await connection.ask(REQUEST.deleteTopicInNamesrv, { fields: { topic: POP_RETRY } });
-    assert.match(remark ?? '', /topics of more than 300 characters before its upgrade is finished/);
-  });
-
   it('of a broker that splits its table is forgotten once no part has had it for a while', async (t) => {
     const { node, register, set } = await opened(t);
     await register({ topics: ['A', 'B', TOO_LONG] });
@@ -242,12 +222,6 @@ describe('key-values', () => {
     const { namespace, key } = fields;
     const answer = await connection.ask(REQUEST.getKvConfig, { fields: { namespace, key } });
     assert.ok(answer.fields.get('value') === fields.value);
-  });
-
-  it('wait for the end of an upgrade with that', async (t) => {
-    const { connection } = await opened(t, { level: REGISTRATIONS_LEVEL - 1 });
-    const { remark } = await connection.ask(REQUEST.putKvConfig, { fields });
-    assert.match(remark ?? '', /values of more than 8192 characters before its upgrade is finished/);
   });
 });
 

@@ -10,7 +10,7 @@ import {
   masterAddressesOf,
   masterBrokerOf,
 } from '../../state/rocketmq/broker-set-queries.ts';
-import { type Broker, type BrokerSet, PLUG_IN_LEVEL } from '../../state/rocketmq/broker-set-state.ts';
+import type { Broker, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
 import { MOST_BYTES } from './choose-master.ts';
 import { isCollected, startCollection } from './collection.ts';
 import { compareLogs, type LogOutline } from './compare-logs.ts';
@@ -25,7 +25,6 @@ const PROBE_PAUSE_MS = 5_000;
 const ADDRESS_TIMEOUT_MS = 1_000;
 
 export function admitSlaves(sets: SetContext, set: BrokerSet, run: SetRun, now: Instant): void {
-  if (sets.context.state().featureLevel < PLUG_IN_LEVEL) return;
   // A late address would name the old master, so nothing is sent while an election is under way.
   if (set.master === null || run.search !== null || sets.awaitsProposal(run, now)) return;
   for (const slave of set.brokers.values()) {

@@ -21,8 +21,7 @@ import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import type { Command } from '../../state/command.ts';
 import { brokerByAddress, masterBrokerOf } from '../../state/rocketmq/broker-set-queries.ts';
-import { type BrokerSet, FLOOR_LEVEL, type Registration } from '../../state/rocketmq/broker-set-state.ts';
-import { BROKER_SETS_LEVEL } from '../../state/state-parts.ts';
+import type { BrokerSet, Registration } from '../../state/rocketmq/broker-set-state.ts';
 import { admitSlaves } from './admit-slaves.ts';
 import { watchAccess } from './broker-access.ts';
 import { BrokerAsks } from './broker-asks.ts';
@@ -149,7 +148,7 @@ export class BrokerSets {
   #noteFloor({ name, address }: BrokerRef): void {
     const sets = this.#sets;
     const set = sets.setOf(name);
-    if (set === null || this.#context.state().featureLevel < FLOOR_LEVEL) return;
+    if (set === null) return;
     // The floor of a master without the plug-in also rises with its slaves' heartbeats.
     const master = masterBrokerOf(set);
     if (master?.hasPlugIn && master.address !== address) return;
@@ -358,8 +357,7 @@ export class BrokerSets {
 
   #share(now: Instant): void {
     const portion = this.#portions.next(this.#sets.evidenceStore.entries(), LIMITS.brokersSeenAtOnce);
-    const withHeartbeats = this.#context.state().featureLevel >= BROKER_SETS_LEVEL;
-    const brokers = portion.map((evidence) => seenOf(evidence, now, withHeartbeats));
+    const brokers = portion.map((evidence) => seenOf(evidence, now));
     if (brokers.length === 0) return;
     this.#context.sendToOthers({ type: 'brokersSeen', brokers });
   }

@@ -28,7 +28,7 @@ export type AskedBroker = {
   /** Whether the broker's heartbeats show that it runs as a master or slave, instead of still waiting for a role. */
   readonly serves: boolean;
   readonly answer: RocketmqProbeAnswer | null;
-  /** The fault in the broker's newest heartbeat. Its answer is newer, and goes before it. */
+  /** The fault in the broker's newest heartbeat. It counts only for a broker that has not answered. */
   readonly heardFault?: BrokerFault | undefined;
   /** When the broker last copied its master's consumer offsets, if it reports that. */
   readonly offsetsCopiedAtMs?: number | undefined;
@@ -85,7 +85,7 @@ export const highestHeard = (
 /** The epoch and offset in a broker's answer, or the reason why the answer is unusable. */
 function readAnswer(
   set: ChosenSet,
-  { id, site, priority, serves, answer, heardFault }: AskedBroker,
+  { id, site, priority, serves, answer }: AskedBroker,
 ): ProbedBroker | string {
   if (answer === null) return 'it was not asked';
   switch (answer.kind) {
@@ -100,8 +100,7 @@ function readAnswer(
         return 'its answer has an impossible epoch or offset';
       // A restarted broker that still waits for its role answers with the id from its configuration, which may be 0.
       const actsAsMaster = serves && answer.brokerId === 0;
-      const fault = answer.fault === undefined ? (heardFault ?? null) : answer.fault;
-      return { id, site, priority, epoch, maxOffset, actsAsMaster, serves, fault };
+      return { id, site, priority, epoch, maxOffset, actsAsMaster, serves, fault: answer.fault ?? null };
     }
     case 'answeredError':
       return `it answered with error ${answer.code} (${answer.remark})`;

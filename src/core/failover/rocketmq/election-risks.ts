@@ -6,14 +6,7 @@ import {
   formerMasterEpoch,
   stepsDownSafely,
 } from '../../state/rocketmq/broker-set-queries.ts';
-import {
-  type Broker,
-  type BrokerSet,
-  type ElectionLoss,
-  FLOOR_LEVEL,
-  type Floor,
-  PLUG_IN_LEVEL,
-} from '../../state/rocketmq/broker-set-state.ts';
+import type { Broker, BrokerSet, ElectionLoss, Floor } from '../../state/rocketmq/broker-set-state.ts';
 import type { ElectionFork } from '../../state/rocketmq/forks.ts';
 import { waitsForConsent } from '../../state/rocketmq/predictions.ts';
 import type { ElectionChoice, ProbedBroker } from './choose-master.ts';
@@ -43,8 +36,7 @@ const hasRunningMaster = (set: BrokerSet, { read }: ElectionChoice): boolean =>
 export function risksOf(sets: SetContext, election: Election): ElectionRisks {
   const { set, search, choice, chosen } = election;
   const risks = risksByMembership(sets, election);
-  const isRecorded = sets.context.state().featureLevel >= PLUG_IN_LEVEL;
-  const unknown = { ...risks, predictedLossBytes: null, ...(isRecorded && { loss: 'unknown' as const }) };
+  const unknown = { ...risks, predictedLossBytes: null, loss: 'unknown' } as const;
   const shortfall = floorObjection(set, search.floor, chosen);
   // A slave of a running master may still copy what it lacks before it takes its role.
   const mayCatchUp = hasRunningMaster(set, choice);
@@ -66,7 +58,7 @@ function mayLackLastMessages(sets: SetContext, { set, search, choice, chosen }: 
     search.reason === 'masterLost' ||
     search.reason === 'masterBack' ||
     (search.reason === 'operator' && !hasRunningMaster(set, choice));
-  if (!isMasterGone || sets.context.state().featureLevel < FLOOR_LEVEL) return false;
+  if (!isMasterGone) return false;
   const lastConfirmedMs = sets.floors.heardAtMs(set);
   return !set.syncStateSet.some((id) => {
     const member = set.brokers.get(id);
@@ -77,19 +69,14 @@ function mayLackLastMessages(sets: SetContext, { set, search, choice, chosen }: 
 }
 
 /** The floor with which the new epoch begins. It is lowered to the elected broker's log, because a loss is final now. */
-export function inheritedFloorOf(
-  sets: SetContext,
-  { set, chosen }: Election,
-  masterEpoch: number,
-): { readonly floor?: Floor } {
-  if (sets.context.state().featureLevel < FLOOR_LEVEL) return {};
+export function inheritedFloorOf(sets: SetContext, { set, chosen }: Election, masterEpoch: number): Floor {
   const before = sets.floors.of(set);
   const offset = lower(before?.offset ?? 0n, chosen.maxOffset);
   // A broker that has lost its log may still have its epoch file. Slaves do not copy an epoch without messages, so no
   // epoch can be demanded of them after such an election.
   const logEpoch =
     floorObjection(set, before, chosen) === null ? Math.min(before?.logEpoch ?? 0, chosen.epoch) : 0;
-  return { floor: { masterEpoch, offset, logEpoch, isInherited: true } };
+  return { masterEpoch, offset, logEpoch, isInherited: true };
 }
 
 /** The risks that follow from the sync state set and from the way in which the old master acknowledges messages. */
@@ -106,8 +93,6 @@ function risksByMembership(sets: SetContext, election: Election): ElectionRisks 
   const loss = former === undefined ? 'unknown' : lossOf(sets, election, former);
   const bytes = loss === null ? predicted : LOSS_BYTES[loss];
   const isDrained = run.closure?.phase === 'drained';
-  // Below this level nothing corrects the record later, so a closed master's prediction has to stand.
-  if (state.featureLevel < PLUG_IN_LEVEL) return { predictedLossBytes: isDrained ? predicted : bytes };
   // Brokers that register only at other name servers get the master's address there, before any check.
   const canWithhold = set.brokers.get(chosen.id)?.haAddress != null;
   const fork = {

@@ -1,6 +1,6 @@
 /**
  * This node's own evidence about each RocketMQ broker: its requests at the listeners, and its answers to probes. The
- * store is bounded, and evicts the broker with the oldest contact. Nothing is judged here, and evidence is never
+ * store is bounded, and evicts the broker with the oldest evidence. Nothing is judged here, and evidence is never
  * replicated.
  */
 
@@ -14,6 +14,7 @@ import type {
   HeartbeatSeen,
   PlugInReport,
 } from '../../leader/messages.ts';
+import { BoundedMap } from '../../primitives/bounded-map.ts';
 import type { ClusterName, GroupName, NodeName } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
@@ -90,11 +91,10 @@ const nothingBefore = (ref: BrokerRef): Omit<BrokerEvidence, 'heardAtMs'> => ({
 });
 
 export class BrokerEvidenceStore {
-  readonly #entries = new Map<string, BrokerEvidence>();
-  readonly #most: number;
+  readonly #entries: BoundedMap<string, BrokerEvidence>;
 
   constructor(most: number = LIMITS.brokersTracked) {
-    this.#most = most;
+    this.#entries = new BoundedMap(most);
   }
 
   /** Records a contact and returns the new evidence, or null if the contact cannot change a verdict. */
@@ -141,7 +141,7 @@ export class BrokerEvidenceStore {
     return this.#entries.get(brokerKey(ref)) ?? null;
   }
 
-  /** The evidence about every broker, ordered by last contact, oldest first. */
+  /** The evidence about every broker, ordered by its last change, oldest first. */
   entries(): IterableIterator<BrokerEvidence> {
     return this.#entries.values();
   }
@@ -151,11 +151,7 @@ export class BrokerEvidenceStore {
   }
 
   #put(evidence: BrokerEvidence): BrokerEvidence {
-    const key = brokerKey(evidence.ref);
-    this.#entries.delete(key);
-    this.#entries.set(key, evidence);
-    const [oldest] = this.#entries.keys();
-    if (this.#entries.size > this.#most && oldest !== undefined) this.#entries.delete(oldest);
+    this.#entries.set(brokerKey(evidence.ref), evidence);
     return evidence;
   }
 }
@@ -207,18 +203,19 @@ export const brokerObserverReports = (): BrokerObserverReports =>
     serversKept: LIMITS.brokersTracked,
   });
 
-/** The part of the evidence that this node sends to the other nodes. */
-export function seenOf(
-  evidence: BrokerEvidence,
+/** This node's last contact with a broker, in the form that it sends to the other nodes. */
+export const contactOf = (
+  { ref, heardAtMs, closedAtMs }: BrokerEvidence,
   { monotonicMs }: Instant,
-  withHeartbeat = false,
-): BrokerSeen {
-  const { ref, heardAtMs, closedAtMs } = evidence;
-  const seen = { ...ref, ageMs: Math.max(0, monotonicMs - heardAtMs), closed: closedAtMs !== null };
-  const known = withHeartbeat ? knownHeartbeat(evidence) : null;
+): BrokerSeen => ({ ...ref, ageMs: Math.max(0, monotonicMs - heardAtMs), closed: closedAtMs !== null });
+
+/** The last contact, with the broker's newest heartbeat. */
+export function seenOf(evidence: BrokerEvidence, now: Instant): BrokerSeen {
+  const seen = contactOf(evidence, now);
+  const known = knownHeartbeat(evidence);
   if (known === null) return seen;
   const { atMs, ...said } = known;
-  return { ...seen, heartbeat: { ...said, ageMs: Math.max(0, monotonicMs - atMs) } };
+  return { ...seen, heartbeat: { ...said, ageMs: Math.max(0, now.monotonicMs - atMs) } };
 }
 
 /** Converts another node's report into the stored form, with times by this node's clock. */

@@ -78,7 +78,6 @@ export class HeardFloors {
     const heartbeat = master && heartbeatOf(master);
     // A broker that has yet to take its role, or has restarted since, confirms nothing.
     if (master === null || heartbeat?.epoch !== masterEpoch || !heartbeat.serves) return;
-    if (heartbeat.confirmOffset === undefined) return;
     const members = set.syncStateSet.flatMap((id) => set.brokers.get(id) ?? []).map(heartbeatOf);
     // Without the plug-in, a master's confirm offset may be ahead of its members. Their own reports are the limit then.
     const limits = master.hasPlugIn ? [heartbeat] : members;
@@ -86,8 +85,7 @@ export class HeardFloors {
     const confirmed = limits.map((limit) => limit?.maxOffset ?? 0n).reduce(lower, heartbeat.confirmOffset);
     const known = this.#heardOf(set);
     const before = known?.floor.masterEpoch === masterEpoch ? known : undefined;
-    const isRounded =
-      master.hasPlugIn === true && heartbeat.plugIn !== undefined && !heartbeat.plugIn.isOutdated;
+    const isRounded = master.hasPlugIn === true && !heartbeat.plugIn.isOutdated;
     const offset =
       isRounded || confirmed >= heartbeat.maxOffset
         ? confirmed

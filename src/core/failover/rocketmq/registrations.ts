@@ -8,7 +8,7 @@ import { aboutIdc } from '../../alerts/subject.ts';
 import type { Context } from '../../leader/context.ts';
 import type { Requester } from '../../leader/effects.ts';
 import type { ClientReply } from '../../leader/requests.ts';
-import type { Instant } from '../../primitives/instant.ts';
+import { type Instant, pauseMs } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import type { Command } from '../../state/command.ts';
@@ -116,8 +116,7 @@ export class RegistrationExpiry {
       return;
     }
     watch.failed += 1;
-    watch.nextMs =
-      now.monotonicMs + Math.min(AGAIN_MS.longest, AGAIN_MS.first * 2 ** Math.min(watch.failed - 1, 10));
+    watch.nextMs = now.monotonicMs + pauseMs(AGAIN_MS, watch.failed);
   }
 }
 

@@ -6,7 +6,7 @@ import { shellWord } from '../../primitives/command-line.ts';
 import { brokersText } from '../../primitives/figure-text.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { hasNewMaster, isBeingMoved, masterBrokerOf } from '../../state/rocketmq/broker-set-queries.ts';
-import { type Broker, type BrokerSet, PLUG_IN_LEVEL } from '../../state/rocketmq/broker-set-state.ts';
+import type { Broker, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
 import { brokersAtRisk, predictWrites } from '../../state/rocketmq/predictions.ts';
 import { setUpOf } from '../../state/rocketmq/set-up.ts';
 import { stateOfIdc } from '../../state/site-moves/drill-queries.ts';
@@ -62,12 +62,8 @@ function brokerDropsSlaves({ context }: SetContext, set: BrokerSet): string | nu
     lowered.length === 0
       ? ''
       : ` With minInSyncReplicas=1, ${brokersText(lowered)} can do that even without a slave, so set it to 2 while the plug-in is missing.`;
-  const finding =
-    context.state().featureLevel < PLUG_IN_LEVEL
-      ? "and the tier cannot record whether the plug-in runs there until 'pollux tier upgrade finish'"
-      : 'and the heartbeats from there show no running plug-in';
   return (
-    `Broker set ${set.name} runs RocketMQ 5.4.0 or newer on ${brokersText(ids)}, ${finding}. ` +
+    `Broker set ${set.name} runs RocketMQ 5.4.0 or newer on ${brokersText(ids)}, and the heartbeats from there show no running plug-in. ` +
     'Without the plug-in, a master that is cut off and replaced can answer SEND_OK until the cut ends, and all those messages are lost.' +
     alone +
     ' Add the jar pollux-rocketmq-broker, set messageStorePlugIn=pollux.rocketmq.LosslessPlugIn, and restart one broker at a time.'

@@ -21,7 +21,6 @@ import type {
 } from '../../state/rocketmq/broker-set-state.ts';
 import { predictWrites } from '../../state/rocketmq/predictions.ts';
 import type { MetadataState } from '../../state/state.ts';
-import { GOVERNANCE_LEVEL } from '../../state/state-parts.ts';
 
 const REASONS: Readonly<Record<LeftOutTopic['why'], string>> = {
   name: `a name has 1 to ${LIMITS.rocketmqTopicCharacters} characters`,
@@ -86,7 +85,6 @@ export function setRouteAlerts(context: Context, now: Instant): void {
  * its routes.
  */
 export function noteBlockedSets(context: Context): void {
-  if (context.state().featureLevel < GOVERNANCE_LEVEL) return;
   for (const { key, name, isBlocked = false } of context.state().brokerSets.values()) {
     if (isBlocked === (context.alerts.find('shortage', aboutBrokerSet(key)) !== null)) continue;
     const command = { type: 'brokerSet.noteWrites', name, isBlocked: isBlocked ? null : true } as const;

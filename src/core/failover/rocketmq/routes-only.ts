@@ -13,11 +13,11 @@ import { CONFIRMATION_PROBE_MS } from '../../detection/evidence.ts';
 import type { BrokerRef } from '../../leader/messages.ts';
 import { hasAnswered, type RocketmqProbeAnswer } from '../../leader/rocketmq-port.ts';
 import type { NodeName } from '../../primitives/identifiers.ts';
-import type { Instant } from '../../primitives/instant.ts';
+import { type Instant, pauseMs } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import type { Command } from '../../state/command.ts';
 import { ActingMasters } from './acting-masters.ts';
-import { type BrokerEvidence, seenOf } from './evidence.ts';
+import { type BrokerEvidence, contactOf } from './evidence.ts';
 import type { SetContext } from './set-context.ts';
 
 /**
@@ -100,7 +100,7 @@ export class RoutesOnlyBrokers {
     const ref = context.state().registrations.get(address);
     const evidence = ref !== undefined && this.#isRoutesOnly(ref) ? evidenceStore.of(ref) : null;
     if (evidence === null) return;
-    const brokers = [seenOf(evidence, now)];
+    const brokers = [contactOf(evidence, now)];
     context.emit({ kind: 'send', to: leader, message: { type: 'brokersSeen', brokers } });
   }
 
@@ -147,8 +147,8 @@ export class RoutesOnlyBrokers {
       });
       if (isOut) check.open += 1;
     }
-    check.nextMs = now.monotonicMs + Math.min(AGAIN_MS.longest, AGAIN_MS.first * 2 ** check.tries);
     check.tries += 1;
+    check.nextMs = now.monotonicMs + pauseMs(AGAIN_MS, check.tries);
   }
 
   #conclude(ref: BrokerRef, answers: ReadonlyMap<NodeName, RocketmqProbeAnswer>, now: Instant): void {

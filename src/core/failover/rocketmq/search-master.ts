@@ -336,7 +336,7 @@ function elect(
       evidence,
       candidates,
       ...risks,
-      ...inheritedFloorOf(sets, election, masterEpoch),
+      floor: inheritedFloorOf(sets, election, masterEpoch),
       wallMs: now.wallMs,
     },
     now,

@@ -360,13 +360,13 @@ export class SetContext {
     const current = heartbeats.filter(
       ({ atMs }) => newestMs - atMs < DEFAULT_HEARTBEAT_MS + HEARTBEAT_SLACK_MS,
     );
-    return Math.min(...current.map(({ atMs, connectedMs = 0 }) => atMs - connectedMs));
+    return Math.min(...current.map(({ atMs, connectedMs }) => atMs - connectedMs));
   }
 
-  /** The newest report of the broker's plug-in, and when it arrived. A node of an earlier release passes on none. */
+  /** The newest report of the broker's plug-in, and when it arrived. */
   plugInReportOf(ref: BrokerRef): (PlugInReport & { readonly atMs: number }) | null {
-    const reports = this.#heartbeats(ref).flatMap(({ plugIn, atMs }) => (plugIn ? { ...plugIn, atMs } : []));
-    return reports.sort((one, other) => other.atMs - one.atMs)[0] ?? null;
+    const heartbeat = this.heartbeatOf(ref);
+    return heartbeat === null ? null : { ...heartbeat.plugIn, atMs: heartbeat.atMs };
   }
 
   /**

@@ -13,7 +13,7 @@
 import { CONFIRMATION_PROBE_MS } from '../../detection/evidence.ts';
 import type { BrokerAsk, RocketmqProbeAnswer } from '../../leader/rocketmq-port.ts';
 import type { GroupName } from '../../primitives/identifiers.ts';
-import type { Instant } from '../../primitives/instant.ts';
+import { type Instant, pauseMs } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { claimsToBeMaster } from '../../state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
@@ -33,9 +33,6 @@ const UNHEARD_MS = 2_000;
  * Pauses between attempts to notify a broker, once it was tried directly and through every node. They double each time.
  */
 const PAUSE_MS = { first: 500, longest: 10_000 } as const;
-
-const pauseAfter = (doublings: number): number =>
-  Math.min(PAUSE_MS.longest, PAUSE_MS.first * 2 ** Math.min(doublings, 10));
 
 const PROBE: BrokerAsk = { kind: 'probe' };
 /** The broker id that a master reports. */
@@ -188,8 +185,8 @@ function heedAnswer(
   // If the broker may still act as master, probe it first when it becomes reachable again.
   telling.looks ||= claimsToBeMaster(sets.context.state(), set, broker);
   const rounds = Math.floor(telling.failures / paths);
-  const pauseMs = telling.failures % paths === 0 ? pauseAfter(rounds - 1) : 0;
-  telling.nextMs = now.monotonicMs + pauseMs;
+  const waitMs = telling.failures % paths === 0 ? pauseMs(PAUSE_MS, rounds) : 0;
+  telling.nextMs = now.monotonicMs + waitMs;
   if (answer.kind === 'answeredError')
     sets.context.log('warn', 'brokerSet.roleRefused', {
       set: set.name,
@@ -249,8 +246,8 @@ export class MasterReach {
       if (!isOut) return;
       this.#asking.add(key);
       const tries = before?.key === key ? before.tries + 1 : 1;
-      const pauseMs = tries < PROMPT_TRIES ? 0 : pauseAfter(tries - PROMPT_TRIES + 1);
-      this.#unanswered.set(set.name, { key, tries, nextMs: now.monotonicMs + pauseMs });
+      const waitMs = tries < PROMPT_TRIES ? 0 : pauseMs(PAUSE_MS, tries - PROMPT_TRIES + 2);
+      this.#unanswered.set(set.name, { key, tries, nextMs: now.monotonicMs + waitMs });
     }
   }
 

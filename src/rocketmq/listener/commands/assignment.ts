@@ -16,18 +16,15 @@ import {
 } from '../../../core/routing/library-assignment.ts';
 import { findConsumerGroup } from '../../../core/state/queries.ts';
 import { idcOfSet } from '../../../core/state/rocketmq/broker-set-queries.ts';
-import { GOVERNANCE_LEVEL } from '../../../core/state/state-parts.ts';
 import { markOf } from '../../../core/streams/client-ids.ts';
 import { REQUEST, RESPONSE } from '../../wire/codes.ts';
-import { failure, notSupported, type RemotingAnswer, successBody } from '../answer.ts';
+import { failure, type RemotingAnswer, successBody } from '../answer.ts';
 import { whileCurrent } from '../asking.ts';
 import type { ListenerCommand, RemotingCall } from '../command.ts';
 import { requesterSite, textIn } from '../names.ts';
 
 /** The largest request body. It has room for the maximum numbers of queues and members, with long names. */
 const MOST_BODY_BYTES = 1024 * 1024;
-/** Older nodes give queues to the members in a lost IDC. Members that got both kinds of answer could leave a queue unread. */
-const TAKEOVER_LEVEL = 10;
 
 type Question = { readonly queues: readonly RocketmqQueue[]; readonly clientIds: readonly string[] };
 
@@ -48,9 +45,6 @@ function questionIn(body: Buffer): Question | null {
 
 function assign({ listener, request }: RemotingCall): RemotingAnswer {
   const state = listener.nodeApi.state();
-  // Answer "not supported" until the upgrade is finished, as nodes of an older release do. All members then keep their
-  // former allocation strategy, whichever node they ask.
-  if (state.featureLevel < GOVERNANCE_LEVEL) return notSupported(request.code);
   const question = questionIn(request.body);
   if (question === null) {
     const limits = `at most ${LIMITS.queuesPerAllocationPlan} queues and ${LIMITS.consumersPerAllocationPlan} members`;
@@ -68,7 +62,7 @@ function assign({ listener, request }: RemotingCall): RemotingAnswer {
   );
   const isPaused = members.map((member) => declared.some((group) => isPausedMember(group, member)));
   const active = members.filter((_, position) => !isPaused[position]);
-  const alerts = state.featureLevel < TAKEOVER_LEVEL ? [] : listener.nodeApi.alerts();
+  const alerts = listener.nodeApi.alerts();
   const readers = survivingMembers(active, idcLossesIn(alerts, listener.clock.now().wallMs));
   const assignment = assignByIdc(queues, readers, (set) => idcOfSet(state, set));
   const owners = new Map(

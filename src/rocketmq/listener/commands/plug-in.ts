@@ -4,7 +4,7 @@ import { splitAddress } from '../../../core/primitives/address.ts';
 import { groupName } from '../../../core/primitives/identifiers.ts';
 import { requiredMembersOf } from '../../../core/state/rocketmq/acknowledgements.ts';
 import { masterAddressesOf } from '../../../core/state/rocketmq/broker-set-queries.ts';
-import { type Broker, type BrokerSet, PLUG_IN_LEVEL } from '../../../core/state/rocketmq/broker-set-state.ts';
+import type { Broker, BrokerSet } from '../../../core/state/rocketmq/broker-set-state.ts';
 import { REQUEST, RESPONSE } from '../../wire/codes.ts';
 import { encodeSyncStateSet, faultIn } from '../../wire/messages/broker.ts';
 import { failure, success } from '../answer.ts';
@@ -37,7 +37,6 @@ export function plugInReportIn(call: RemotingCall): PlugInReport {
  */
 export function notePlugIn(call: RemotingCall, { name }: BrokerSet, broker: Broker): Promise<unknown> | null {
   const { listener, request } = call;
-  if (listener.nodeApi.state().featureLevel < PLUG_IN_LEVEL) return null;
   const hasPlugIn = isMarked(call);
   const minInSyncReplicas = Math.max(0, wholeIn(request.fields, 'minInSyncReplicas') ?? 0);
   const isKnown = hasPlugIn

@@ -3,8 +3,8 @@
  * topic or group in use, followed by ` RATE HELD-BACK SHARE` once a rate was measured. The answer has a line `NAME SHARE IS-LIMIT`
  * for each share.
  *
- * A client's header names the `client` and the `kind`: `topic` or `consumerGroup`. Since 0.3.0 it also has the client's `group`, and
- * its totals of `calls` and `slowCalls`. A broker's header has only its address, as `broker`. Since 0.4.0 its body also has
+ * A client's header names the `client` and the `kind`: `topic` or `consumerGroup`. It also has the client's `group`, and
+ * its totals of `calls` and `slowCalls`. A broker's header has only its address, as `broker`. Its body also has
  * a line `refused TOPIC HOST MESSAGES ONE-WAY LAST-MS-AGO` with the totals of each producer that it has refused lately.
  */
 import type { JavaCaller, RateRequest, RefusedSends } from '../../../core/leader/session-requests.ts';
@@ -13,10 +13,9 @@ import { LIMITS } from '../../../core/primitives/limits.ts';
 import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
 import { limitedTopicsOn } from '../../../core/state/rocketmq/kind-queries.ts';
 import { RETRY_PREFIX } from '../../../core/state/rocketmq/topic-queries.ts';
-import { GOVERNANCE_LEVEL } from '../../../core/state/state-parts.ts';
 import { type RateShare, type RateUse, REPORT_LIMITS } from '../../../core/streams/session-messages.ts';
 import { REQUEST, RESPONSE } from '../../wire/codes.ts';
-import { failure, notSupported, type RemotingAnswer, successBody } from '../answer.ts';
+import { failure, type RemotingAnswer, successBody } from '../answer.ts';
 import type { ListenerCommand, RemotingCall } from '../command.ts';
 import { textIn } from '../names.ts';
 
@@ -74,7 +73,7 @@ async function askLeader({ listener }: RemotingCall, request: Omit<RateRequest, 
   return reply.ok ? accepted(reply.value.kind === 'rateShares' ? reply.value.shares : []) : reply;
 }
 
-/** Undefined for an older library, and for a client whose topics are on no broker. */
+/** Undefined for a malformed header, and for a client whose topics are on no broker. */
 function clientOf(
   { listener, request }: RemotingCall,
   isProducer: boolean,
@@ -142,8 +141,7 @@ async function sharesOfBroker(call: RemotingCall, address: string, { names, rate
 }
 
 async function share(call: RemotingCall): Promise<RemotingAnswer> {
-  const { listener, request } = call;
-  if (listener.nodeApi.state().featureLevel < GOVERNANCE_LEVEL) return notSupported(request.code);
+  const { request } = call;
   const broker = textIn(request.fields, 'broker');
   const uses = usesIn(request.body);
   const shares = await (broker === '' ? sharesOfClient(call, uses) : sharesOfBroker(call, broker, uses));

@@ -1,9 +1,9 @@
 /** Tests how slaves rejoin after an election, above all after an epoch without messages. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { BrokerTier, IDC_A, IDC_B } from './broker-tier.ts';
+import { type BrokerTier, IDC_A, IDC_B } from './broker-tier.ts';
 import { haAddressOf, OBSTACLES } from './fake-brokers.ts';
-import { BEFORE_5_4, COARSE_TICK_MS, PLUG_IN, runningSet, STOCK } from './set-ups.ts';
+import { BEFORE_5_4, PLUG_IN, runningSet, STOCK } from './set-ups.ts';
 
 const SITES = [IDC_A, IDC_B, IDC_B] as const;
 /** Broker 1 waits for consent, so every loss here comes from the epoch files. */
@@ -24,15 +24,6 @@ function forkAfterEmptyEpoch(world: BrokerTier): void {
   world.broker(1).state = 'up';
   world.heal();
 }
-
-test('below the feature level, an old master rejoins with its tail, and the next move loses messages', () => {
-  const world = new BrokerTier(SITES, 1, COARSE_TICK_MS, 0).with(UNGUARDED).begin();
-  forkAfterEmptyEpoch(world);
-  world.untilWhole();
-  assert.deepEqual([world.divergedMembers(), world.lost()], [[1], []]);
-  world.moveTo(1);
-  assert.ok(world.lost().length > 0);
-});
 
 for (const [name, obstacle] of [
   ['probes', null],

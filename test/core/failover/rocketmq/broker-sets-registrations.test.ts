@@ -4,7 +4,6 @@ import type { BrokerHeard } from '../../../../src/core/failover/rocketmq/evidenc
 import type { RocketmqProbeAnswer } from '../../../../src/core/leader/rocketmq-port.ts';
 import type { NodeName } from '../../../../src/core/primitives/identifiers.ts';
 import type { Command } from '../../../../src/core/state/command.ts';
-import { FEATURE_LEVEL } from '../../../../src/core/state/state-parts.ts';
 import { foundedTier, type LoopHarness } from '../../node/loop-harness.ts';
 import {
   addressOf,
@@ -121,7 +120,6 @@ test('a body of a data version that is committed already adds its topic', () => 
 test('a wiped write permission outlasts a new topic', () => {
   const { tier, leader } = registered();
   const commands: readonly Command[] = [
-    { type: 'tier.raiseLevel', level: FEATURE_LEVEL },
     { type: 'naming.setWritePermission', name: BROKER_A, permission: 'wiped' },
     registration(1, { dataVersion: version(3), topics: [alike(['C'])] }),
   ];
@@ -141,10 +139,7 @@ test('topics that are left out and a wiped write permission are alerts for as lo
     return [of('topicsLeftOut'), of('writePermissionWiped')];
   };
   const leftOut = { count: 3, named: [{ topic: 'a\u001b"b', why: 'name' }] } as const;
-  const [topics] = alertsAfter(
-    { type: 'tier.raiseLevel', level: FEATURE_LEVEL },
-    { type: 'registration.noteLeftOut', name, leftOut },
-  );
+  const [topics] = alertsAfter({ type: 'registration.noteLeftOut', name, leftOut });
   const [, wiped] = alertsAfter({ type: 'naming.setWritePermission', name, permission: 'wiped' });
   assert.match(topics ?? '', /"a\\u001b\\"b" \(a name has 1 to 1024 characters\), and at least 2 more\./);
   assert.match(wiped ?? '', /mqadmin addWritePerm -b broker-a/);
@@ -156,7 +151,7 @@ test('topics that are left out and a wiped write permission are alerts for as lo
 });
 
 test('a slave in a lost IDC leaves the routes without the usual 10 s of silence', () => {
-  const world = new BrokerTier([IDC_A, IDC_A, IDC_B]).upgraded().begin();
+  const world = new BrokerTier([IDC_A, IDC_A, IDC_B]).begin();
   registerAsNewest(world);
   world.run(3_000);
   const { address } = world.broker(3);

@@ -60,12 +60,10 @@ test('a member goes before any outsider, also where a stop of its IDC keeps it w
   world.judge();
 });
 
-test('the setting waits for the end of an upgrade, and leaves no trace in the set once it is off', () => {
-  const world = new BrokerTier([IDC_A], 1, undefined, 0).begin();
-  const early = world.tier.ask(world.leader, { type: 'propose', command: setTo(true) });
-  assert.equal(!early.ok && early.refusal.code, 'upgradeUnfinished');
+test('the setting leaves no trace in the set once it is off', () => {
+  const world = new BrokerTier([IDC_A]).begin();
   const before = world.set;
-  world.upgraded().commit(setTo(true));
+  world.commit(setTo(true));
   world.commit(setTo(false));
   world.run(500);
   assert.deepEqual(world.set, before);

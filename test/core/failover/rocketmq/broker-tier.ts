@@ -17,7 +17,6 @@ import { seededRandom } from '../../../../src/core/primitives/seeded-random.ts';
 import type { Command } from '../../../../src/core/state/command.ts';
 import type { BrokerSet, BrokerSetRecord } from '../../../../src/core/state/rocketmq/broker-set-state.ts';
 import type { MetadataState } from '../../../../src/core/state/state.ts';
-import { FEATURE_LEVEL } from '../../../../src/core/state/state-parts.ts';
 import { foundedTier, type LoopHarness, PLACES } from '../../node/loop-harness.ts';
 import type { AlertJudge } from './alert-judge.ts';
 import { BrokerRequests } from './broker-requests.ts';
@@ -66,18 +65,15 @@ export class BrokerTier {
   #nextChannel = 1;
   #steps = 0;
 
-  constructor(sites: readonly SiteName[], seed = 1, tickMs?: number, featureLevel?: number) {
+  constructor(sites: readonly SiteName[], seed = 1, tickMs?: number) {
     this.#random = seededRandom(seed * 7919 + 13);
     this.brokers = sites.map((site, index) => new FakeBroker(index + 1, site));
-    const { tier } = foundedTier(
-      {
-        seed,
-        tickMs,
-        entriesBeforeSnapshot: 1_000_000,
-        askBroker: (address, ask, node) => this.#ask(address, ask, node),
-      },
-      featureLevel,
-    );
+    const { tier } = foundedTier({
+      seed,
+      tickMs,
+      entriesBeforeSnapshot: 1_000_000,
+      askBroker: (address, ask, node) => this.#ask(address, ask, node),
+    });
     this.tier = tier;
     this.#requests = new BrokerRequests({
       tier,
@@ -143,12 +139,6 @@ export class BrokerTier {
   /** Gives every broker these traits. */
   with(traits: Partial<FakeBroker>): this {
     for (const broker of this.brokers) Object.assign(broker, traits);
-    return this;
-  }
-
-  /** Finishes the upgrade of a tier that began at an older feature level. */
-  upgraded(): this {
-    this.commit({ type: 'tier.raiseLevel', level: FEATURE_LEVEL });
     return this;
   }
 

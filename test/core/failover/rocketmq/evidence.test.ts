@@ -4,7 +4,7 @@ import {
   BrokerEvidenceStore,
   brokerEvidenceRows,
   brokerObserverReports,
-  seenOf,
+  contactOf,
   suspectBroker,
 } from '../../../../src/core/failover/rocketmq/evidence.ts';
 import { at, closed, heartbeat, refOf, registered } from './broker-signs.ts';
@@ -104,7 +104,7 @@ describe('broker observers', () => {
     evidenceStore.heard(heartbeat(5), at(10));
     evidenceStore.heard(closed(5), at(20));
     const evidence = evidenceStore.of(refOf(5)) ?? assert.fail();
-    assert.deepEqual(seenOf(evidence, at(110)), { ...refOf(5), ageMs: 100, closed: true });
+    assert.deepEqual(contactOf(evidence, at(110)), { ...refOf(5), ageMs: 100, closed: true });
   });
 });
 

@@ -11,7 +11,7 @@ const { floor: _committed, ...SET } = runningSet(PLUG_IN).set;
 function heartbeat(maxOffset: bigint, confirmOffset: bigint, plugIn: PlugInReport): KnownHeartbeat {
   const periods = { heartbeatMs: 1_000, rolePollMs: null, timeoutMs: 10_000 };
   const log = { epoch: SET.masterEpoch, maxOffset, confirmOffset, grows: true };
-  return { ...periods, ...log, priority: 0, serves: true, plugIn, atMs: 0 };
+  return { ...periods, ...log, priority: 0, serves: true, connectedMs: 0, plugIn, atMs: 0 };
 }
 
 /** The floor after each of these heartbeats of the master, which are pairs of its log's end and its confirm offset. */

@@ -5,7 +5,7 @@ import { objectionTo } from '../../../../src/core/failover/rocketmq/eligibility.
 import { lossStepOf } from '../../../../src/core/primitives/stored-details.ts';
 import { drillBegin } from '../../state/ledger.ts';
 import { CLUSTER, NAME } from './broker-signs.ts';
-import { BrokerTier } from './broker-tier.ts';
+import type { BrokerTier } from './broker-tier.ts';
 import {
   COMMITTED_MS,
   copyOfDisk,
@@ -15,7 +15,7 @@ import {
   restartAllNodes,
 } from './disk-faults.ts';
 import { OBSTACLES } from './fake-brokers.ts';
-import { BEFORE_5_4, blockOnShortage, COARSE_TICK_MS, PLUG_IN, runningSet, THREE } from './set-ups.ts';
+import { BEFORE_5_4, blockOnShortage, PLUG_IN, runningSet } from './set-ups.ts';
 
 const detailOf = (world: BrokerTier, id: number): string =>
   world.lastElection.candidates.find((candidate) => candidate.id === id)?.detail ?? '';
@@ -63,25 +63,19 @@ test('a member that reports a fault to the probe is passed over, before any hear
   assert.equal(world.set.uncleanEpoch, undefined);
 });
 
-test('the fault in a heartbeat counts if the answer cannot tell, and not if the answer denies it', () => {
-  for (const [fault, elected] of [
-    [undefined, 3],
-    [null, 2],
-  ] as const) {
-    const world = runningSet(PLUG_IN);
-    const slave = world.broker(2);
-    const answer = slave.answer.bind(slave);
-    // A relaying node of version 0.5.0 leaves the field out.
-    slave.answer = (ask) => {
-      const given = answer(ask);
-      return given?.kind === 'answered' ? { ...given, fault } : given;
-    };
-    world.broker(1).wantedSyncStateSet = () => null;
-    slave.fault = LOG_DIFFERS;
-    world.run(1_500);
-    world.kill(1);
-    world.until(() => world.set.master === elected, `${elected} is elected`);
-  }
+test('the fault in a heartbeat does not count if the answer to the probe denies it', () => {
+  const world = runningSet(PLUG_IN);
+  const slave = world.broker(2);
+  const answer = slave.answer.bind(slave);
+  slave.answer = (ask) => {
+    const given = answer(ask);
+    return given?.kind === 'answered' ? { ...given, fault: null } : given;
+  };
+  world.broker(1).wantedSyncStateSet = () => null;
+  slave.fault = LOG_DIFFERS;
+  world.run(1_500);
+  world.kill(1);
+  world.until(() => world.set.master === 2, 'elected');
 });
 
 test('a set whose last member has a fault pages with that fault, and only --unsafe elects that member', () => {
@@ -346,16 +340,6 @@ test('an unsafe election makes its epoch unclean, and later ones until the broke
   assert.deepEqual(world.set.uncleanEpoch, { leftBehind: [] });
   world.moveTo(1);
   assert.equal(world.set.uncleanEpoch, undefined);
-});
-
-test('before the upgrade is finished a fault counts already, and nothing new is stored', () => {
-  const world = new BrokerTier(THREE, 1, COARSE_TICK_MS, 10).with(PLUG_IN).begin();
-  world.run(COMMITTED_MS);
-  damageLog(world.broker(2));
-  world.kill(1);
-  world.until(() => world.set.master === 3, 'elected');
-  assert.ok(world.elect(2, true).ok);
-  assert.deepEqual([world.set.floor, world.set.uncleanEpoch], [undefined, undefined]);
 });
 
 test('the history proves nothing after a power cut that the nodes did not see', () => {

@@ -81,15 +81,15 @@ test('a master whose plug-in blocks has a critical alert, and the command in it 
 });
 
 test('each broker of 5.4.0 or newer is named until its plug-in is recorded, without a request to it', () => {
-  const world = new BrokerTier([IDC_A, IDC_A, IDC_B], 1, undefined, 0).begin();
+  const world = new BrokerTier([IDC_A, IDC_A, IDC_B]).begin();
   const warning = (): string => {
     world.run(1_000);
     return world.alertOf('brokerDropsSlaves') ?? '';
   };
   assert.equal(warning(), '');
   registerAsNewest(world);
-  assert.match(warning(), /brokers 1, 2, 3, .*cannot record .*tier upgrade finish/);
-  notePlugIn(world.upgraded(), 1);
+  assert.match(warning(), /brokers 1, 2, 3, .*no running plug-in/);
+  notePlugIn(world, 1);
   assert.match(warning(), /brokers 2, 3, .*no running plug-in.*are lost.*messageStorePlugIn/);
   assert.deepEqual(pagesOf(world), ['brokerDropsSlaves']);
   world.commit({ type: 'brokerSet.noteBroker', name: NAME, brokerId: 3, minInSyncReplicas: 1 });

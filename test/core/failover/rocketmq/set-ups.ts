@@ -20,7 +20,7 @@ export const PLUG_IN = { registers: true, release: '5.5.0', minInSyncReplicas: 1
 /** Ticks of this length keep a seed cheap. They are still well below every timeout of the nodes. */
 export const COARSE_TICK_MS = 50;
 
-/** A whole set under an upgraded tier that has read the brokers' settings. */
+/** A whole set under a tier that has read the brokers' settings. */
 export function runningSet(
   traits: Partial<FakeBroker>,
   sites: readonly SiteName[] = THREE,

@@ -3,7 +3,6 @@ import { describe, it, type TestContext } from 'node:test';
 import { RECENT_LOSS_MS } from '../../../../src/core/alerts/idc-losses.ts';
 import { consumerGroupName } from '../../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../../src/core/primitives/limits.ts';
-import { GOVERNANCE_LEVEL } from '../../../../src/core/state/state-parts.ts';
 import { REQUEST, RESPONSE } from '../../../../src/rocketmq/wire/codes.ts';
 import { idcLostAlert } from '../../../core/alerts/idc-lost.ts';
 import {
@@ -25,9 +24,8 @@ const IN_A = '10.1.0.9@one~pollux1~';
 const IN_B = '10.1.0.8@two~pollux1~IDC-B@unit';
 const GROUP = { cluster: CLUSTER, name: consumerGroupName('billing') };
 
-async function opened(t: TestContext, level = GOVERNANCE_LEVEL) {
+async function opened(t: TestContext) {
   const { node, client, bugs } = await openListener(t);
-  must(node.apply({ type: 'tier.raiseLevel', level }));
   must(node.apply(registration(1)));
   must(node.apply(registration(2, { name: BROKER_B, site: IDC_B })));
   must(node.apply({ type: 'consumerGroup.add', ...GROUP, owner: '', labels: {} }));
@@ -75,7 +73,7 @@ describe('29001, the queues of each member', () => {
   });
 
   it('gives the queues of members in a lost IDC to the others, while brokers may list dead members', async (t) => {
-    const { node, assigned } = await opened(t, 10);
+    const { node, assigned } = await opened(t);
     node.alertRows = [idcLostAlert(IDC_A, Date.now())];
     assert.deepEqual(await assigned([IN_A, IN_B]), ['1,1,1,1', '']);
     node.alertRows = [idcLostAlert(IDC_A, Date.now() - RECENT_LOSS_MS - 1_000)];
@@ -83,18 +81,12 @@ describe('29001, the queues of each member', () => {
   });
 
   it('leaves the queues with members in a lost IDC if no other member may read', async (t) => {
-    const { node, assigned } = await opened(t, 10);
+    const { node, assigned } = await opened(t);
     node.alertRows = [idcLostAlert(IDC_A, Date.now())];
     assert.deepEqual(await assigned([IN_A]), ['0,0,0,0', '']);
     const scope = { kind: 'idc', idc: IDC_B } as const;
     must(node.apply({ type: 'consumerGroup.pause', ...GROUP, ...AUTHOR, scope, reason: '' }));
     assert.deepEqual(await assigned([IN_A, IN_B]), ['0,0,0,0', '1']);
-  });
-
-  it('ignores a lost IDC while nodes of 0.4.0 may answer other members', async (t) => {
-    const { node, assigned } = await opened(t, 9);
-    node.alertRows = [idcLostAlert(IDC_A, Date.now())];
-    assert.deepEqual(await assigned([IN_A, IN_B]), ['0,0,1,1', '']);
   });
 
   it('refuses a body that is malformed or beyond the limits', async (t) => {
@@ -127,10 +119,5 @@ describe('29001, the queues of each member', () => {
     assert.equal((await ask(['q 0 broker-a', 'q 0 broker-a', `m ${IN_A}`])).body.toString(), '0,0\n');
     assert.deepEqual(await assigned([IN_A, IN_A]), ['1,1,1,1', '']);
     assert.deepEqual(bugs, []);
-  });
-
-  it('is not supported before the upgrade is finished, as on a node of an older release', async (t) => {
-    const { ask } = await opened(t, GOVERNANCE_LEVEL - 1);
-    assert.equal((await ask([...QUEUES, `m ${IN_A}`])).code, RESPONSE.requestCodeNotSupported);
   });
 });

@@ -2,7 +2,6 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { groupName } from '../../../../src/core/primitives/identifiers.ts';
 import { writeRefusalOf } from '../../../../src/core/state/rocketmq/acknowledgements.ts';
-import { FLOOR_LEVEL, PLUG_IN_LEVEL } from '../../../../src/core/state/rocketmq/broker-set-state.ts';
 import { REQUEST, RESPONSE } from '../../../../src/rocketmq/wire/codes.ts';
 import { must } from '../../../http/fake-node.ts';
 import { BrokerCaller } from '../../../support/broker-caller.ts';
@@ -15,10 +14,9 @@ const ADDRESSES = ['10.1.0.7:10911', '10.1.0.8:10911', '10.2.0.7:10911'];
 const MARK = { polluxPlugIn: 'true', minInSyncReplicas: 1 };
 
 /** Broker 1 is the master, broker 2 is in its IDC, and broker 3 is in the other one. */
-async function setOfThree(t: TestContext, level = PLUG_IN_LEVEL) {
+async function setOfThree(t: TestContext) {
   const listener = await openListener(t);
   const { node } = listener;
-  must(node.apply({ type: 'tier.raiseLevel', level }));
   const client = await listener.client();
   for (const address of ADDRESSES)
     await new BrokerCaller(client, { cluster: 'C', name: NAME, address }).applyForId();
@@ -58,12 +56,10 @@ test("the tier follows the plug-in's mark in heartbeats, and commits only change
   assert.equal(set().brokers.get(1)?.hasPlugIn, undefined);
 });
 
-test('a mark counts neither from another address nor below its feature level', async (t) => {
-  const current = await setOfThree(t);
-  await current.heartbeat({ ...MARK, brokerAddr: '10.1.0.99:10911' });
-  const older = await setOfThree(t, PLUG_IN_LEVEL - 1);
-  assert.equal((await older.heartbeat(MARK)).code, RESPONSE.success);
-  for (const { set } of [current, older]) assert.equal(set().brokers.get(1)?.hasPlugIn, undefined);
+test('a mark from another address does not count', async (t) => {
+  const { set, heartbeat } = await setOfThree(t);
+  await heartbeat({ ...MARK, brokerAddr: '10.1.0.99:10911' });
+  assert.equal(set().brokers.get(1)?.hasPlugIn, undefined);
 });
 
 test('under block, each plug-in learns which members it would need as the master', async (t) => {
@@ -125,7 +121,7 @@ test("a heartbeat passes on the plug-in's report, with a bounded and printable d
 });
 
 test('the plug-in is told of an unclean epoch after an unsafe election', async (t) => {
-  const { node, poll } = await setOfThree(t, FLOOR_LEVEL);
+  const { node, poll } = await setOfThree(t);
   assert.equal((await poll(1)).fields.get('uncleanEpoch'), undefined);
   elect(node, NAME, 2, 2);
   assert.equal((await poll(2)).fields.get('uncleanEpoch'), 'true');

@@ -4,7 +4,6 @@ import { describe, it, type TestContext } from 'node:test';
 import { clusterName, groupName, siteName } from '../../../../src/core/primitives/identifiers.ts';
 import { LIMITS } from '../../../../src/core/primitives/limits.ts';
 import { refused } from '../../../../src/core/primitives/refusal.ts';
-import { PLUG_IN_LEVEL } from '../../../../src/core/state/rocketmq/broker-set-state.ts';
 import { planRegistration } from '../../../../src/core/state/rocketmq/registration-plan.ts';
 import { REQUEST, RESPONSE } from '../../../../src/rocketmq/wire/codes.ts';
 import { encodeFrame } from '../../../../src/rocketmq/wire/frames.ts';
@@ -279,7 +278,6 @@ describe('register broker', () => {
     for (const keepsTail of [false, true])
       it(`waits for the verdict on a slave that ${keepsTail ? 'keeps' : 'truncates'} its tail`, async (t) => {
         const { node, broker } = await opened(t);
-        node.apply({ type: 'tier.raiseLevel', level: PLUG_IN_LEVEL });
         const old = await broker(A);
         const elected = await broker(A_SLAVE);
         for (const caller of [old, elected]) await caller.registerToController(await caller.applyForId());

@@ -148,7 +148,7 @@ export function withReaders(state: MetadataState, declaration: Declared, plan: G
     problems.push({ replica: null, code: 'tooManyReaders', message });
   }
   const warnings = [
-    ...(plan.warnings ?? []),
+    ...plan.warnings,
     ...outsiders.map(({ address, upstream }) => ({
       replica: upstream,
       code: 'outsideReplica',

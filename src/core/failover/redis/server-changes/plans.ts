@@ -129,7 +129,7 @@ function planOrder(
   const rest = members.filter((member) => !isSetAside(ordered, member));
   const why = whyNeeded(ordered, replica, rest);
   if (why !== null) return { ...plan, fit: false, problems: [finding('stillNeeded', why)] };
-  const warnings = (plan.warnings ?? []).filter(({ code }) => code !== 'degraded');
+  const warnings = plan.warnings.filter(({ code }) => code !== 'degraded');
   if (ruleOfMembers(ordered, masterIn(group).site, rest).degraded)
     warnings.push(degradedWarning(group, rest));
   if (order === 'drain' && rest.length < publishedWaitCount(group))
@@ -206,9 +206,7 @@ function planAdd(
     fit: problems.length === 0,
     servers: pair.servers.filter(({ replica }) => replica === server.id),
     problems,
-    warnings: (pair.warnings ?? [])
-      .filter(({ replica }) => replica === server.id)
-      .concat(layout.warnings ?? []),
+    warnings: pair.warnings.filter(({ replica }) => replica === server.id).concat(layout.warnings),
   };
 }
 

@@ -36,9 +36,9 @@ function planned(followers: readonly string[]) {
       },
     },
   }));
-  const plan = { fit: true, master: M, servers, problems: [], survives: [], waitCount: 1 };
+  const plan = { fit: true, master: M, servers, problems: [], warnings: [], survives: [], waitCount: 1 };
   const state = new Ledger().store;
-  const { fit, warnings = [] } = withReaders(state, declaration, plan);
+  const { fit, warnings } = withReaders(state, declaration, plan);
   const readers = readerCommands(state, declaration, plan, 1).flatMap((command) =>
     command.type === 'reader.set' ? [`${command.reader.role} ${command.reader.name}`] : [],
   );
