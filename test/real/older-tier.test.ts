@@ -14,7 +14,7 @@ import { eventually } from '../support/eventually.ts';
 import { declareTopic, type GroundServer, isWhole, operate, TOPIC } from '../support/ground.ts';
 import { leftOutIf } from '../support/left-out.ts';
 import { long } from '../support/long.ts';
-import { polluxEntry } from '../support/pollux-process.ts';
+import { polluxEntry, runPollux } from '../support/pollux-process.ts';
 import { buildFormer, whyNoFormer } from './former-build.ts';
 import { type Login, standIn, usersLetIn } from './stand-in.ts';
 import { GROUP, UpgradedTier } from './upgraded-tier.ts';
@@ -74,6 +74,8 @@ async function tierOf(t: TestContext, release: string) {
 async function restartAllWithThisBuild({ nodes, programs }: UpgradedTier, writer: Writer): Promise<void> {
   await Promise.all(nodes.map((node) => node.stop()));
   await writer.writesOn();
+  const checked = await runPollux(['serve', '--config', nodes[0].configFile, '--check']);
+  assert.equal(checked.code, 0, checked.stderr);
   for (const { name } of nodes) programs.set(name, polluxEntry);
   await Promise.all(nodes.map((node) => node.start()));
 }

@@ -8,6 +8,8 @@ import { tmpdir } from 'node:os';
 import path from 'node:path';
 import { after, before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { UpgradeAnswer } from '../../src/contract/upgrade.ts';
+import { BASE_LEVEL, FEATURE_LEVEL } from '../../src/core/state/state-parts.ts';
 import {
   type Answers,
   type HeldAddresses,
@@ -15,7 +17,7 @@ import {
   httpAnswer,
   rocketmqAnswer,
 } from '../released/answers.ts';
-import { type Restored, restoreInto } from '../released/backup.ts';
+import { polluxAt, type Restored, restoreInto } from '../released/backup.ts';
 import { checkConfiguration, metricTypes, unpackDirectory } from '../released/build.ts';
 import { differences } from '../released/compare.ts';
 import { expectedAnswers, WITHDRAWN } from '../released/corrections.ts';
@@ -110,6 +112,22 @@ async function assertInterfacesOf(release: string, node: OneNode): Promise<void>
     assert.equal(metrics.get(name), type, name);
 }
 
+/** The tier of the first release has topics at feature level 0, so it works only once their retention is chosen. */
+async function chooseRetention(node: OneNode): Promise<void> {
+  await eventually('the tier waits for its operator', async () =>
+    JSON.stringify((await node.call('GET', '/v1/topics')).body).includes('"upgradeUnfinished"'),
+  );
+  await polluxAt(entry, node, ['tier', 'upgrade', 'finish', '--keep-acknowledged', 'forever']);
+}
+
+async function openReleased(release: string, directory: string): Promise<OneNode> {
+  const isFirst = release === FIRST_RELEASE;
+  const node = await startOneNode({ entry, directory, ...(isFirst && { beforeReady: chooseRetention }) });
+  const { featureLevel } = (await node.call('GET', '/v1/upgrade')).body as UpgradeAnswer;
+  assert.equal(featureLevel, isFirst ? FEATURE_LEVEL : BASE_LEVEL);
+  return node;
+}
+
 /** Each release costs three starts of a node. The next release's directories were filled in the same way as this one's, and hold more. */
 const LONG_RELEASE = '2e89f2db';
 
@@ -124,7 +142,7 @@ for (const release of RELEASES)
       const directory = path.join(scratch, `${release}-${archive}`);
       it(`its data directory is opened whole: ${archive}`, async (t) => {
         unpackDirectory(fixturePath(release, `${archive}.tar.gz`), directory);
-        const first = await startOneNode({ entry, directory });
+        const first = await openReleased(release, directory);
         await assertServes(first, answers);
         for (const key of kept) assert.equal(await keyValue(first, key), 'the snapshot');
         const written = await first.call('POST', '/v1/key-values', { key: 'later', value: 'a later build' });

@@ -38,7 +38,7 @@ export async function restoreInto(
   return { node, steps: steps.map(({ action, kind, name }) => `${action} ${kind} ${name}`) };
 }
 
-/** A new tier raises its feature level a moment after it is ready. */
+/** A new tier of 0.6.0 raises its feature level a moment after it is ready. */
 export const untilFinished = (node: OneNode): Promise<boolean> =>
   eventually('the new tier uses its feature level', async () => {
     const { body } = await node.call('GET', '/v1/upgrade');

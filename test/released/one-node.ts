@@ -29,6 +29,8 @@ export type OneNodeOptions = {
   readonly sections?: object;
   /** Sets the node's wall clock ahead. */
   readonly aheadMs?: number;
+  /** Runs once the node listens, for a node that needs an operator to become ready. */
+  readonly beforeReady?: (node: OneNode) => Promise<void>;
 };
 
 export type OneNode = {
@@ -119,10 +121,12 @@ export async function startOneNode(options: OneNodeOptions): Promise<OneNode> {
     return child.exitCode;
   };
   if (!(await listens)) throw new Error(`the node ended with ${child.exitCode}: ${printed}`);
+  const node = { httpUrl, rocketmqPort: rocketmq, call, stop };
+  await options.beforeReady?.(node);
   const isReady = async (): Promise<boolean> => (await call('GET', '/readyz')).status === 200;
   await eventually('the node is ready', async () => !running.has(child) || (await isReady()));
   if (!running.has(child)) throw new Error(`the node ended with ${child.exitCode}: ${printed}`);
-  return { httpUrl, rocketmqPort: rocketmq, call, stop };
+  return node;
 }
 
 /** Refuses to go on after a refusal: what was not taken would be missing from the fixture. */
