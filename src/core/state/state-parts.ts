@@ -33,12 +33,6 @@ export const FEATURE_LEVEL = 12;
  * log, votes and reports its status, until its leader has raised the level.
  */
 export const BASE_LEVEL = 11;
-/** From this level on, any topic's writes can be stopped, and the SDK reaches RocketMQ's own topics through proxies. */
-export const TOPICS_LEVEL = 8;
-/** The feature level of version 0.2.0. It adds declared RocketMQ topics, shared samples and more. */
-export const GOVERNANCE_LEVEL = 7;
-/** The feature level that adds forwarded broker heartbeats, unclean elections, and removing a set with a master. */
-export const BROKER_SETS_LEVEL = 6;
 
 type Plain = string | number | bigint | boolean | null | undefined;
 type Frozen<Value> = Value extends Plain

@@ -7,8 +7,6 @@ import { z } from 'zod';
 import { LIMITS } from '../../primitives/limits.ts';
 import { incarnationSchema, type Replicated, recordIdSchema } from '../state-parts.ts';
 
-export const SERVER_NOTES_LEVEL = 3;
-
 const valueSchema = z.string().max(LIMITS.serverSettingCharacters);
 
 /** Values of `CONFIG SET` by name. No setting with a password is ever among them. */

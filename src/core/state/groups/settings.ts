@@ -14,9 +14,6 @@ const timeFenceSecondsSchema = z.int().min(0).max(LIMITS.timeFenceSeconds);
 const cooldownMsSchema = z.int().min(0).max(LIMITS.longestCooldownMs);
 const busyTimeoutMsSchema = z.int().min(LIMITS.shortestDetectionMs).max(LIMITS.longestBusyTimeoutMs);
 
-/** The feature level from which a group can have a busy timeout (`patienceMs`). */
-export const BUSY_TIMEOUT_LEVEL = 4;
-
 export const groupSettingsShape = {
   policy: writePolicySchema,
   onShortage: onShortageSchema,

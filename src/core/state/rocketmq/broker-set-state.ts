@@ -28,18 +28,6 @@ import {
   wallMsSchema,
 } from '../state-parts.ts';
 
-/**
- * The feature level that adds: longer topic names and key-values, the commands `registration.noteLeftOut` and
- * `registration.dropTopics`, DLedger brokers without a role, and wiped write permissions that survive a failover.
- */
-export const REGISTRATIONS_LEVEL = 6;
-
-/** The feature level from which the tier records each broker's plug-in and settings. */
-export const PLUG_IN_LEVEL = 10;
-
-/** The feature level from which the tier keeps each set's floor, and records which epochs are unclean. */
-export const FLOOR_LEVEL = 11;
-
 /** A Java `int`, as RocketMQ's protocol carries it. */
 const javaIntSchema = z
   .int()

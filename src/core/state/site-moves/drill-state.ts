@@ -57,9 +57,6 @@ export const drillMoveSchema = z.strictObject({
 });
 export type DrillMove = Replicated<typeof drillMoveSchema>;
 
-/** From this feature level on, the nodes measure the moves of drills with probe writes. */
-export const MOVE_PROBES_LEVEL = 9;
-
 /** The longest time in one move for which an IDC's probe writes were not acknowledged. */
 export const probedGapSchema = z.strictObject({
   idc: siteNameSchema,

@@ -3,8 +3,6 @@ import { z } from 'zod';
 import { LIMITS } from '../../primitives/limits.ts';
 import { epochSchema, opaqueSchema, type Replicated } from '../state-parts.ts';
 
-export const SUCCESSION_LEVEL = 10;
-
 /** The ids of the tiers that a tier descends from, oldest first. */
 export const predecessorsSchema = z.array(opaqueSchema).max(LIMITS.predecessors);
 
