@@ -129,7 +129,7 @@ export class PauseWatch {
       query: { cluster },
     });
     if (!group.ok) return isRefusedWith(group.failure, 'unknownConsumerGroup');
-    return !group.value.pauses?.some(({ scope }) => pauseScopeText(scope) === pauseScopeText(this.#scope));
+    return !group.value.pauses.some(({ scope }) => pauseScopeText(scope) === pauseScopeText(this.#scope));
   }
 
   async #drainedOnStreams(members: readonly Member[], nowMs: number): Promise<PauseCheck> {

@@ -98,10 +98,7 @@ const pauseAnswerSchema = z.object({
   sinceWallMs: wallMsSchema,
 });
 
-/**
- * A consumer group in an answer. On nodes upgraded from an older release, the optional fields are missing until `pollux
- * tier upgrade finish`.
- */
+/** A consumer group in an answer. */
 const answerSchema = z.object({
   cluster: knownNameSchema,
   name: knownNameSchema,
@@ -110,15 +107,15 @@ const answerSchema = z.object({
   allocationPolicy: z.literal('byIdc'),
   /** True while the whole group is paused. */
   paused: z.boolean(),
-  pauses: z.array(pauseAnswerSchema).optional(),
-  topics: z.array(knownNameSchema).optional(),
+  pauses: z.array(pauseAnswerSchema),
+  topics: z.array(knownNameSchema),
   /** The group's retry settings, with the defaults filled in. */
-  retry: z.object(retryShape).optional(),
+  retry: z.object(retryShape),
   /**
    * The limit of concurrent handlers for each member. Null if the group sets none, so that each member's own limit
    * applies.
    */
-  maxInFlight: countSchema.nullish(),
+  maxInFlight: countSchema.nullable(),
   /** Only in a RocketMQ cluster: the broker sets on whose masters pollux creates and pauses the group. */
   brokerSets: z.array(knownNameSchema).optional(),
 });

@@ -91,17 +91,12 @@ export const topicAnswerSchema = z.object({
   completeSinceWallMs: wallMsSchema.optional().meta({
     description: 'When the last change that removed queues ended. The topic lacks some earlier messages.',
   }),
-  /**
-   * The topic's retention settings, in which null means no limit. After an upgrade from a release without retention,
-   * they are missing and nothing is trimmed until `pollux tier upgrade finish`.
-   */
-  retention: z
-    .object({
-      keepAcknowledgedMs: countSchema,
-      maxAgeMs: countSchema.nullable(),
-      maxBytes: countSchema.nullable(),
-    })
-    .optional(),
+  /** The topic's retention settings, in which null means no limit. */
+  retention: z.object({
+    keepAcknowledgedMs: countSchema,
+    maxAgeMs: countSchema.nullable(),
+    maxBytes: countSchema.nullable(),
+  }),
 });
 
 export const topicListAnswerSchema = z.object({ topics: z.array(topicAnswerSchema), next: nextPageSchema });

@@ -6,6 +6,7 @@ import { PauseWatch } from '../../src/cli/pause-watch.ts';
 import { NO_PROGRESS, paintFor } from '../../src/cli/terminal.ts';
 import type { ClientListAnswer } from '../../src/contract/sessions.ts';
 import type { PauseScope } from '../../src/core/streams/pauses.ts';
+import { DEFAULT_RETRY_POLICY } from '../../src/core/streams/session-messages.ts';
 import { AdminClient } from '../../src/sdk/admin-client.ts';
 import { backlogsOf, clientsOf, fetchWith, memberOf } from './consumer-answers.ts';
 
@@ -21,6 +22,10 @@ function watching(scope: PauseScope = { kind: 'group' }) {
     labels: {},
     allocationPolicy: 'byIdc',
     paused: false,
+    pauses: [],
+    topics: [],
+    retry: DEFAULT_RETRY_POLICY,
+    maxInFlight: null,
   };
   const answers: Record<string, unknown> = { '/v1/consumer-groups/billing': group };
   const connection = {

@@ -43,7 +43,7 @@ async function loadedBy(...line: readonly string[]): Promise<ReadonlySet<string>
 
 /** All that is loaded before a node is asked. */
 const LIGHT =
-  /^(main\/(?:pollux|version)|platform\/engine-flags|cli\/.+|sdk\/.+|net\/outbound\/.+|core\/(?:primitives|alerts)\/.+|core\/access\/roles|contract\/(?:choices|alert-fields|shared-notes|application-text))$/;
+  /^(@exodus\/bytes|main\/(?:pollux|version)|platform\/engine-flags|cli\/.+|sdk\/.+|net\/outbound\/.+|core\/(?:primitives|alerts)\/.+|core\/access\/roles|contract\/(?:choices|alert-fields|shared-notes|application-text))$/;
 /** The contract takes some of its bounds from `core/streams`. */
 const SCHEMAS = /^(zod|contract\/.+|core\/streams\/.+)$/;
 const heavyOf = (loaded: ReadonlySet<string>): readonly string[] =>

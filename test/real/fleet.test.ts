@@ -311,7 +311,7 @@ test('the plan and the report of a drill name the clients with a fixed WAIT, and
   await pollux('drill rotation --plan --allow-missing-node');
   assert.match(
     await pollux('doctor', 1),
-    /PROBLEM +nodes +pollux-w does not answer this machine.*advice +certificates +Not checked on pollux-w.*advice +paging +No operators' webhook is set on pollux-a, pollux-b,/s,
+    /PROBLEM +nodes +pollux-w was not checked.*advice +certificates +Not checked on pollux-w.*advice +paging +No operators' webhook is set on pollux-a, pollux-b,/s,
   );
 });
 

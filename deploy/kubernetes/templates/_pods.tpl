@@ -1,5 +1,6 @@
 {{/* What all pods of the chart share. `helm upgrade --reuse-values` does not add the defaults of values that a newer chart has
-introduced, so the stored values of a release that was installed with the chart of 0.5.0 still lack some. Every template works without them. */}}
+introduced, so the stored values of a release that was installed with the chart of 0.5.0 still lack some.
+Every template works without them. */}}
 
 {{/* The metadata of an object. The argument is a list of the root context, the object's name, and optionally further metadata. */}}
 {{- define "pollux.metadata" -}}

@@ -44,7 +44,7 @@ function resumeCommand(cluster: string, name: string, scope: PauseScope): string
   return commandFor({ cluster, name }, 'consumer-group resume', { idc, member });
 }
 
-export function pauseTable(paint: Paint, { pauses = [] }: Pick<ConsumerGroupAnswer, 'pauses'>): string {
+export function pauseTable(paint: Paint, { pauses }: Pick<ConsumerGroupAnswer, 'pauses'>): string {
   const rows = pauses.map(({ scope, sinceWallMs, by, reason }) => [
     pauseScopeText(scope),
     timeText(sinceWallMs),
@@ -142,7 +142,7 @@ export const resume: Subcommand = (register) =>
         ...request,
         body: { scope: options.all ? null : scope },
       });
-      const { pauses = [] } = before;
+      const { pauses } = before;
       const who = pauseScopeText(scope);
       const left = options.all ? [] : pauses.filter((one) => pauseScopeText(one.scope) !== who);
       const head = `${cluster}/${consumerGroup} ${left.length < pauses.length ? 'is resumed' : 'had no pause'} for ${who}`;

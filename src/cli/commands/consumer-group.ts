@@ -153,7 +153,7 @@ const remove: Subcommand = (register) =>
     },
   );
 
-const pausedText = (paint: Paint, { pauses = [] }: ConsumerGroupAnswer): string =>
+const pausedText = (paint: Paint, { pauses }: ConsumerGroupAnswer): string =>
   pauses.length === 0 ? 'no' : paint.warning(pauses.map(({ scope }) => pauseScopeText(scope)).join(', '));
 
 const retryFacts = (retry: RetryPolicy): [name: string, value: string][] => [
@@ -171,7 +171,7 @@ const retryFacts = (retry: RetryPolicy): [name: string, value: string][] => [
 ];
 
 const streamsFacts = ({ retry, maxInFlight }: ConsumerGroupAnswer): [name: string, value: string][] => [
-  ...retryFacts(retry ?? DEFAULT_RETRY_POLICY),
+  ...retryFacts(retry),
   ['handlers', maxInFlight ? `at most ${maxInFlight} a member` : "limited only by each member's own setting"],
 ];
 
@@ -189,7 +189,7 @@ const show: Subcommand = (register) =>
         ['consumer group', `${cluster}/${group.name}`],
         ['owner', group.owner || '-'],
         ['labels', pairsText(group.labels)],
-        ['topics', group.topics?.join(', ') || '-'],
+        ['topics', group.topics.join(', ') || '-'],
         ...(group.brokerSets === undefined
           ? streamsFacts(group)
           : [['RocketMQ broker sets', group.brokerSets.join(', ')] as const]),
@@ -281,7 +281,7 @@ const list: Subcommand = (register) =>
         .toSorted(byName)
         .map((group) => [
           `${cluster}/${group.name}`,
-          group.topics?.join(', ') ?? '',
+          group.topics.join(', '),
           pausedText(paint, group),
           group.owner,
         ]);

@@ -208,10 +208,10 @@ async function askNodes(
   );
   return {
     answers: asked.flatMap(({ answer }) => (answer.ok ? answer.value : [])),
-    missing: asked.flatMap(({ node: { name, httpUrl }, answer }) => {
+    missing: asked.flatMap(({ node: { name }, answer }) => {
       if (answer.ok) return [];
       const why = failureText(answer.failure);
-      return problem(`${name} does not answer this machine at ${httpUrl} (${why}), so it was not checked.`);
+      return problem(`${name} was not checked, because this machine got no valid answer: ${why}`);
     }),
   };
 }

@@ -409,14 +409,11 @@ const topicShow: Subcommand = (register) =>
     },
   );
 
-const retentionFacts = ({ retention }: TopicAnswer): [name: string, value: string][] =>
-  retention === undefined
-    ? []
-    : [
-        ['acknowledged messages', keepText(retention.keepAcknowledgedMs)],
-        ['unread messages', dropText(retention) ?? 'kept'],
-        ['retention applies to', 'Redis Streams; Kafka and RocketMQ have their own settings'],
-      ];
+const retentionFacts = ({ retention }: TopicAnswer): [name: string, value: string][] => [
+  ['acknowledged messages', keepText(retention.keepAcknowledgedMs)],
+  ['unread messages', dropText(retention) ?? 'kept'],
+  ['retention applies to', 'Redis Streams; Kafka and RocketMQ have their own settings'],
+];
 
 function topicText(paint: Paint, topic: TopicAnswer): string {
   const head = facts([

@@ -1,5 +1,5 @@
 /** `pollux topic stop-writes` and `resume-writes`. */
-import { commandLine } from '../../core/primitives/command-line.ts';
+import { commandLine, DEFAULT_CLUSTER } from '../../core/primitives/command-line.ts';
 import { durationText } from '../../core/primitives/figure-text.ts';
 import { usage } from '../connection.ts';
 import { readDuration } from '../option-values.ts';
@@ -15,7 +15,7 @@ async function setStop(
 ): Promise<Outcome> {
   const answer = await ask('waiting for the brokers', 'writeStopSet', {
     parameters: { topic },
-    query: { cluster },
+    query: cluster === DEFAULT_CLUSTER ? {} : { cluster },
     body: { forMs },
   });
   return done(answer, lineList([text, ...(answer.notes ?? [])]));

@@ -84,7 +84,7 @@ export const accessSection = z.strictObject({
     .boolean()
     .default(false)
     .describe(
-      'If `true`, the node refuses the producers and consumers of SDKs older than 0.2.0. Their sessions have no secret, so another client could send reports in their name.',
+      'If `true`, the node refuses the sessions of producers and consumers that have no secret, because another client could send reports in their name. The SDK always sends one.',
     ),
   enforceGrants: flag(
     false,
