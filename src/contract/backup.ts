@@ -57,7 +57,7 @@ export const backupEndpoints = {
     }),
     answer: z.object({
       resumed: z.boolean(),
-      /** Whether resuming also finishes an upgrade, after which no node can be downgraded. */
+      /** Always false: resuming does not finish an upgrade. */
       finishesUpgrade: z.boolean(),
       /** How many Redis servers were asked whether the successor probes them, and those that gave no answer. */
       askedServers: z.int(),

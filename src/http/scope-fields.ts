@@ -4,7 +4,7 @@
  *
  * Each entry is the dotted path to a scalar, or to a list of scalars, in the body. With a leading `?`, it is
  * a path in the query. `*` stands for any key of a record. An entry such as `unsafe=false` allows only that
- * value, which released clients send by default.
+ * value, which the command line sends by default.
  */
 import type { ENDPOINT_ACCESS, EndpointName } from '../contract/endpoints.ts';
 

@@ -139,7 +139,7 @@ export async function runGateway(options: Options): Promise<number> {
     await gateway?.stop();
     return EXIT.usage;
   }
-  // The files are read again by themselves. Version 0.2.0 needed this signal for that, so it must not end the process.
+  // The files are read again by themselves. A hook that sends this signal after a renewal must not end the process.
   process.on('SIGHUP', () => undefined);
   await Promise.race([once(process, 'SIGTERM'), once(process, 'SIGINT')]);
   log.info('the gateway stops; callers may still answer for the messages that they hold');

@@ -200,7 +200,7 @@ async function replaceTier(): Promise<void> {
   for (const { dataDirectory } of nodes) rmSync(dataDirectory, { recursive: true });
   await Promise.all(nodes.map((node) => node.start()));
   await eventually('the new tier is founded', async () => {
-    return taken(await ground.admin.call('upgrade', {}), 'upgrade').featureLevel >= 2;
+    return taken(await ground.admin.call('upgrade', {}), 'upgrade').finished;
   });
 }
 

@@ -68,9 +68,6 @@ async function startGroup(t: TestContext) {
   t.after(pager.close);
   const tier = await startTier(pager.tier);
   t.after(() => tier.close());
-  await eventually('the tier uses all that its nodes know', async () =>
-    JSON.stringify((await tier.call('GET', '/v1/upgrade')).body).includes('"finished":true'),
-  );
   const quoted = JSON.stringify(PASSWORD);
   const config = ['repl-diskless-sync-delay 0', `requirepass ${quoted}`, `masterauth ${quoted}`];
   const servers = await Promise.all([1, 2, 3].map(() => serverFor(t, { config })));

@@ -83,9 +83,6 @@ before(async () => {
     admin: { username: 'admin', password },
   };
   tier = await startTier({ configuration: { redis }, environment: { OLD } });
-  await eventually('the tier uses all that its nodes know', async () =>
-    JSON.stringify((await tier.call('GET', '/v1/upgrade')).body).includes('"finished":true'),
-  );
 });
 after(() => tier?.close());
 

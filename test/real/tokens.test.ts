@@ -42,12 +42,6 @@ async function loggedIn(t: TestContext, node: TierNode, token: string): Promise<
 
 before(async () => {
   tier = await startTier();
-  for (const node of tier.nodes) {
-    await eventually('the tier uses all that its nodes know', async () => {
-      const { body } = await tier.call('GET', '/v1/upgrade', undefined, node);
-      return !JSON.stringify(body).includes('"finished":false');
-    });
-  }
 });
 after(() => tier?.close());
 

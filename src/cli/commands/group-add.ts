@@ -214,13 +214,6 @@ export const alignOption = () =>
     "copy the master's Redis settings to the other servers, both at run time and into their configuration files",
   );
 
-/**
- * The request's `alignSettings` field. It is omitted unless the option is given, because nodes of the first release
- * refuse unknown fields.
- */
-export const alignField = ({ alignSettings }: Pick<GroupTerms, 'alignSettings'>) =>
-  alignSettings ? { alignSettings } : {};
-
 export const withGroupTerms = (command: Command, use: 'declaration' | 'change' = 'declaration') =>
   withAccessOptions(withSettings(command, use))
     .addOption(alignOption())
@@ -231,7 +224,7 @@ export const withGroupTerms = (command: Command, use: 'declaration' | 'change' =
 export const groupTermsOf = (options: GroupTerms) => ({
   watchOnly: options.watchOnly ?? false,
   ...settingsIn(options),
-  ...alignField(options),
+  alignSettings: options.alignSettings,
   owner: options.owner ?? '',
   labels: Object.fromEntries(options.label ?? []),
 });

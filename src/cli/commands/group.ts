@@ -11,7 +11,7 @@ import { done, failed } from '../outcome.ts';
 import { type Subcommand, subcommands } from '../register.ts';
 import { groupTable } from '../words.ts';
 import { groupAccess } from './group-access.ts';
-import { addedOutcome, alignField, alignOption, groupAdd } from './group-add.ts';
+import { addedOutcome, alignOption, groupAdd } from './group-add.ts';
 import { groupAdopt } from './group-adopt.ts';
 import { groupAlign } from './group-align.ts';
 import { groupApply } from './group-apply.ts';
@@ -90,7 +90,7 @@ const groupTake: Subcommand = (register) =>
       const answer = await ask('looking at the servers', 'groupTake', {
         parameters,
         query: { cluster },
-        body: { preferredMaster, plan, ...alignField(options) },
+        body: { preferredMaster, plan, alignSettings: options.alignSettings },
       });
       return addedOutcome(invocation, { name, ...waiting }, shown, answer);
     },

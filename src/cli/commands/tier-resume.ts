@@ -22,7 +22,7 @@ function checkedLines({ askedServers, silentServers }: AnswerOf<'tierResume'>): 
 }
 
 function resumeText(paint: Paint, successor: string, answer: AnswerOf<'tierResume'>): string {
-  const { resumed, finishesUpgrade } = answer;
+  const { resumed } = answer;
   const head = resumed
     ? 'The tier manages its brokers again.'
     : 'Plan: the tier manages its brokers again. Nothing was changed.';
@@ -31,7 +31,6 @@ function resumeText(paint: Paint, successor: string, answer: AnswerOf<'tierResum
     'A Redis group of which that tier has taken a server has no master until you take the server back.',
     'If that tier still runs behind a cut line, groups get two masters, and the writes to one of them will be lost.',
     'The tier stops again if it meets a running node of that tier.',
-    ...(finishesUpgrade ? ["The tier's upgrade is finished too, so every node needs this release."] : []),
   ];
   const next = resumed
     ? 'Follow `pollux alerts`, which names the servers and brokers that the other tier has taken.'

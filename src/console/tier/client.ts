@@ -80,8 +80,4 @@ export async function request<Name extends EndpointName>(
 
 /** All declared topics, read page by page. */
 export const requestTopics = (origin: string): Promise<CallOutcome<AnswerOf<'topicList'>>> =>
-  readPages(
-    'topics',
-    (query) => request(origin, 'topicList', { query }),
-    (outcome) => !outcome.ok && outcome.failure.code === 'invalidRequest',
-  );
+  readPages('topics', (query) => request(origin, 'topicList', { query }));

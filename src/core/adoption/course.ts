@@ -99,10 +99,9 @@ export type AdoptionOrder = {
 };
 
 /** One setting of the Sentinels, and what replaces it under pollux. */
-export type SentinelSetting = NonNullable<AdoptionAnswer['settings']>[number];
+export type SentinelSetting = AdoptionAnswer['settings'][number];
 
-/** The contract's optional fields are missing only in the answers of older releases. */
-export type Adoption = Readonly<AdoptionAnswer & { masterName: string; settings: SentinelSetting[] }>;
+export type Adoption = Readonly<AdoptionAnswer>;
 
 export type AdoptionReply =
   | {

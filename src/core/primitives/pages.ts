@@ -53,24 +53,19 @@ type Asked<Field extends string> =
   | { readonly ok: true; readonly value: Listed<Field> }
   | { readonly ok: false };
 
-/**
- * Reads all pages of a list, and returns them as one answer whose `field` has all items. The first failure is returned
- * as it is. `isInvalid` recognises the refusal with which a node of an earlier release answers `limit`: that node is
- * asked for the whole list.
- */
+/** Reads all pages of a list, and returns them as one answer whose `field` has all items. The first failure is returned as it is. */
 export async function readPages<Field extends string, Outcome extends Asked<Field>>(
   field: Field,
   ask: (page: { readonly limit?: string; readonly after?: string }) => Promise<Outcome>,
-  isInvalid: (outcome: NoInfer<Outcome>) => boolean,
 ): Promise<Outcome> {
   const limit = String(PAGE_ITEMS.usual);
   const first = await ask({ limit });
-  if (!first.ok) return isInvalid(first) ? ask({}) : first;
+  if (!first.ok) return first;
   const all: Listed<Field> = first.value;
   for (let pages = 1; typeof all.next === 'string'; pages += 1) {
     if (pages === MOST_PAGES) return ask({});
     const page = await ask({ limit, after: all.next });
-    if (!page.ok) return isInvalid(page) ? ask({}) : page;
+    if (!page.ok) return page;
     const more: Listed<Field> = page.value;
     all[field].push(...more[field]);
     all.next = more.next;

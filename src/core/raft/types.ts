@@ -10,10 +10,7 @@
  */
 import type { NodeName } from '../primitives/identifiers.ts';
 
-/**
- * The round number of an append that only announces a commit. It gets no reply; an older release does reply, and the
- * leader ignores that.
- */
+/** The round number of an append that only announces a commit. It gets no reply. */
 export const NO_ROUND = 0;
 
 export type RaftEntry = {

@@ -1,6 +1,6 @@
 /**
  * Measures the round-trip times of pings to the other nodes. A pong carries its sender's own measurements, so every
- * node also knows the links between other nodes. Earlier releases send a bare pong, and ignore any payload.
+ * node also knows the links between other nodes.
  */
 import { z } from 'zod';
 import { LIMITS } from '../../core/primitives/limits.ts';
@@ -17,7 +17,7 @@ const answerTimesSchema = z
 export const pongFrame = (times: AnswerTimes): Frame => jsonFrame(FRAME.pong, [...times]);
 
 function readPong(payload: Buffer): AnswerTimes {
-  const parsed = answerTimesSchema.safeParse(payload.length > 1 ? bodyOf(payload) : []);
+  const parsed = answerTimesSchema.safeParse(bodyOf(payload));
   return new Map(parsed.data ?? []);
 }
 

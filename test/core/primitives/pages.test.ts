@@ -16,11 +16,7 @@ const answerOf = (all: Map<string, string>, { limit, after }: Query): Asked => (
 });
 
 const read = (ask: (query: Query) => Asked): Promise<Asked> =>
-  readPages(
-    'items',
-    async (query) => ask(query),
-    (asked) => !asked.ok && asked.code === 'invalidRequest',
-  );
+  readPages('items', async (query) => ask(query));
 
 it('lists every item once and in order, whatever the size of a page', () => {
   const all = mapOf(100);
@@ -48,14 +44,6 @@ it('reads all pages into one answer', async () => {
     ok: true,
     value: { items: [...all.keys()].sort() },
   });
-});
-
-it('asks a node that knows no pages for the whole list', async () => {
-  const all = mapOf(3);
-  const asked = await read((query) =>
-    query.limit ? { ok: false, code: 'invalidRequest' } : answerOf(all, query),
-  );
-  assert.deepEqual(asked, { ok: true, value: { items: [...all.keys()] } });
 });
 
 it('reports the failure of a later page, not a part of the list', async () => {

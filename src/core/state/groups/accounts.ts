@@ -81,7 +81,7 @@ export type ServerAccounts = {
   readonly requestedUntilWallMs: number | null;
   /** The servers that this server may replicate from. It uses a different password at each. */
   readonly upstreams: readonly Upstream[];
-  /** Tells a node of 0.6.0 that carries out the action to record a raised `maxclients` by a marker ACL user. */
+  /** Whether a raised `maxclients` is recorded by a marker ACL user. It is left out for a server that pollux does not manage. */
   readonly marksRoom?: boolean | undefined;
   /** The pollux tier that controls the server. Left out until the tier is founded. */
   readonly tier?: ControllingTier | undefined;
