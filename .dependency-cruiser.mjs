@@ -197,7 +197,7 @@ const mayImport = {
     outbound,
     ...core('primitives', 'access', 'alerts', 'streams', 'broker-config'),
     '^src/contract/',
-    '^src/sdk/(admin-client|request-lines)',
+    '^src/sdk/(admin-client|older-node|request-lines)',
     '^src/archive/',
     '^src/core/promotion/write-rule',
     '^src/redis/template-lines',
