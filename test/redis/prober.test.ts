@@ -7,6 +7,7 @@ import type { Observation, ProbeOutcome } from '../../src/core/detection/evidenc
 import type { DriverPort } from '../../src/core/node/ports.ts';
 import { siteName } from '../../src/core/primitives/identifiers.ts';
 import { eventually } from '../support/eventually.ts';
+import { FIRST_ACCOUNTS } from '../support/first-accounts.ts';
 import { freePort } from '../support/ports.ts';
 import { controlDone, createTestDriver, managedGroup, serverFor, targetOf } from '../support/redis-group.ts';
 import type { RedisServer } from '../support/redis-server.ts';
@@ -170,7 +171,10 @@ test('a probe that began with the account of the operator outlives the fence tha
   const steering = createTestDriver(t);
   const { stream } = await watched(t, server, { probeIntervalMs: 20, probeTimeoutMs: 10_000 });
   await stream.next(isKind('answered', false));
-  const target = targetOf(server, 'a');
+  const target = {
+    ...targetOf(server, 'a'),
+    accounts: { ...FIRST_ACCOUNTS, version: 2, fileVersion: 2 },
+  } as const;
   await controlDone(steering, target, { kind: 'revoke', killClients: false, prepare: true });
   const onlooker = server.client();
   await eventually('the probe is connected', async () =>
