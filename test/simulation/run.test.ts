@@ -60,7 +60,9 @@ test('a seed is written down and replayed', async () => {
     Number(lastLine(await sim('--replay', file, '--json', ...options))['steps']);
   const saved = await stepsOf();
   const next = await stepsOf('--seed', '5');
-  assert.notEqual(next, saved, 'another seed gives the plan another history');
+  const other = await sim('--replay', file, '--seed', '5');
+  assert.equal(other.code, 0);
+  assert.notEqual(other.stdout, replayed.stdout, 'another seed gives the plan another history');
   assert.equal(await stepsOf('--seeds', '2'), saved + next, 'a search begins with the saved seed');
 });
 
