@@ -1,5 +1,12 @@
 /** Mistakes in failover: in the choice and its proof, in the order of steps, and in what is done to servers. */
-import type { Mutant } from './mutant.ts';
+import type { Change, Mutant } from './mutant.ts';
+
+/** The repair of links also reattaches a slave that cannot log in, so it would hide a bug in the first guard. */
+const NO_LINK_REPAIR: Change = {
+  file: 'src/core/failover/redis/maintenance/link-repair.ts',
+  find: 'if (absencesOf(run).size === 0 || !hasMaintenance(group)) return;',
+  replace: 'if (absencesOf(run).size >= 0 || !hasMaintenance(group)) return;',
+};
 
 const CHOICE: readonly Omit<Mutant, 'profile'>[] = [
   {
@@ -244,6 +251,7 @@ const ONCE_THERE: readonly Omit<Mutant, 'profile'>[] = [
     file: 'src/core/promotion/sync-set-change.ts',
     find: 'reattach: view.kept.find((member) => followsWithoutEffect(view, member)) ?? null,',
     replace: 'reattach: null,',
+    also: [NO_LINK_REPAIR],
     scenario: 'member-attached-by-hand',
   },
   {
@@ -251,6 +259,7 @@ const ONCE_THERE: readonly Omit<Mutant, 'profile'>[] = [
     file: 'src/core/promotion/sync-set-change.ts',
     find: ' || isWaitingLong(view, outsider))',
     replace: ')',
+    also: [NO_LINK_REPAIR],
     scenario: 'replica-attached-by-hand',
   },
   {
