@@ -34,10 +34,21 @@ export async function connectOnly(url: URL, signal: AbortSignal): Promise<void> 
   await once(socket, 'connect', { signal }).finally(() => socket.destroy());
 }
 
+let loading: Promise<typeof import('./exchange.ts')> | undefined;
+
+/**
+ * Loads the HTTP client. A caller that keeps a gap between its calls awaits this first, because a first call that the
+ * loading delays would arrive too shortly before the second.
+ */
+export function loadHttpClient(): Promise<typeof import('./exchange.ts')> {
+  loading ??= import('./exchange.ts');
+  return loading;
+}
+
 /** Sends the request, and follows no redirect. */
 export async function post(request: Post, signal: AbortSignal): Promise<PostAnswer> {
   const proxy = proxyFor(request.url, process.env);
-  const { exchange } = await import('./exchange.ts');
+  const { exchange } = await loadHttpClient();
   const answer = await exchange({ ...request, method: 'POST', proxy, mostBytes: ANSWER_BYTES, signal });
   return {
     status: answer.status,

@@ -5,6 +5,7 @@ import { pauseMs } from '../../../core/primitives/instant.ts';
 import { sortedBy } from '../../../core/primitives/lists.ts';
 import { PAGE_TIMES } from '../../../core/primitives/paging-times.ts';
 import type { Application } from '../../../core/state/applications/application.ts';
+import { loadHttpClient } from '../../../net/outbound/post.ts';
 import { callKey, OPERATORS, type WebhookCall } from '../../paging/notices.ts';
 import type { FeaturePorts } from '../feature.ts';
 import type { WaitingCalls } from '../node-side/notifications.ts';
@@ -141,6 +142,7 @@ export class Deliveries {
   /** Makes the receiver's waiting calls one after the other, until one fails or its rate limit is reached. */
   async #deliver(key: string, waiting: readonly WebhookCall[], tierId: string | null): Promise<void> {
     const { node, brokers } = this.#ports;
+    await loadHttpClient();
     let [first, ...later] = waiting;
     while (first !== undefined) {
       const receiver = this.#receivers.get(key);

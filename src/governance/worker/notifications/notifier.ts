@@ -1,8 +1,10 @@
 /** The leader's calls of all webhooks, its alerts about those that fail, and test messages. */
+
 import { type AlertFinding, alertId } from '../../../core/alerts/board.ts';
 import { durationText } from '../../../core/primitives/figure-text.ts';
 import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
 import { type Application, applicationKey } from '../../../core/state/applications/application.ts';
+import { loadHttpClient } from '../../../net/outbound/post.ts';
 import {
   type NotificationViews,
   OPERATORS,
@@ -106,6 +108,7 @@ export class Notifier implements Feature {
     const target = targetOf(key, webhook, webhooks);
     if (!target.ok) return refused('invalidRequest', `The webhook is not called: ${target.refusal.message}.`);
     const { url, pace, formatName } = target.value;
+    await loadHttpClient();
     if (!this.#deliveries.takeTurn(target.value))
       return refused(
         'limitReached',
