@@ -84,20 +84,20 @@ Everything stays up until Ctrl-C. The console is at ${consoleUrl(tier)}. To try:
 
 const TO_TRY_ON_ROCKETMQ = `  npm run -s pollux -- broker-set history
   npm run -s pollux -- topic show orders
-  npm run -s pollux -- backlog orders
+  npm run -s pollux -- topic retention orders
   npm run -s pollux -- topic plan-allocation orders --consumer-group billing
 `;
 
 function whatToTry({ tier }: GroundAccess): string {
   const [url] = tier.urls;
   return `${stayingUp(tier)}  npm run -s pollux -- group show orders-a
-  npm run -s pollux -- clients
+  npm run -s pollux -- topic clients
   npm run -s pollux -- application list
   npm run -s pollux -- flows parcels --consumer-group labels
   npm run -s pollux -- alerts --owner team-logistics
   npm run -s pollux -- inspect
   npm run -s pollux -- history list
-  npm run -s pollux -- switchover orders-b --plan
+  npm run -s pollux -- group switchover orders-b --plan
   npm run -s pollux -- drill rotation --hold 5s
   npm run -s pollux -- drill report --out report.html
   curl ${url}/v1/routes/orders?idc=idc-a

@@ -5,7 +5,6 @@
 
 import type { ConnectionOptions } from 'node:tls';
 import type { ErrorAnswer } from '../contract/errors.ts';
-import { blockedPortMessage } from '../core/primitives/address.ts';
 import { messageOf } from '../core/primitives/error-message.ts';
 import type { Refusal, RefusalCode } from '../core/primitives/refusal.ts';
 import { fetchThrough, NeverSentError } from '../net/outbound/fetch.ts';
@@ -143,8 +142,6 @@ export async function askNode<Answer>(
     const detail = `unexpected answer, ${field ? `${field}: ` : ''}${issue?.message ?? 'no detail'}`;
     return { ...unreachable(detail), isMalformed: true };
   } catch (error) {
-    if (describe(error) === 'bad port')
-      return unreachable(blockedPortMessage(Number(new URL(node).port)), false);
     return unreachable(describe(error), !neverSent(error));
   } finally {
     for (const end of ends) end?.removeEventListener('abort', abort);

@@ -228,11 +228,19 @@ test('every command line in the manual is in the visible tree', async () => {
   assert.deepEqual(flaws, []);
 });
 
-test('every command that the source prints is in the visible tree', async () => {
+test('every command that the source or the demonstration prints is in the visible tree', async () => {
   const flaws: string[] = [];
   let count = 0;
-  for (const file of (await walkFiles(repositoryRoot, 'src')).filter((one) => /\.(tsx?|html)$/.test(one))) {
-    const text = await readFile(path.join(repositoryRoot, file), 'utf8');
+  const files = [
+    ...(await walkFiles(repositoryRoot, 'src')),
+    ...(await walkFiles(repositoryRoot, 'deploy/demo')),
+  ];
+  for (const file of files.filter((one) => /\.(tsx?|html)$/.test(one))) {
+    // The demonstration's hints run the command through npm.
+    const text = (await readFile(path.join(repositoryRoot, file), 'utf8')).replaceAll(
+      'pollux -- ',
+      'pollux ',
+    );
     for (const line of [...literalCommandsIn(text), ...verbsIn(file, text)]) {
       const flaw = flawOf(line.split(' '));
       if (flaw !== null) flaws.push(`${file}: ${line}: ${flaw}`);

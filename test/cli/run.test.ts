@@ -243,14 +243,6 @@ describe('extra commands', () => {
 });
 
 describe('what could not work is refused before a node is asked', () => {
-  it('a port that fetch blocks: nothing was changed', async () => {
-    const said = await runLine(['topic', 'remove', 'orders', '--node', 'http://127.0.0.1:10080'], {
-      fetch: () => Promise.reject(new TypeError('fetch failed', { cause: new Error('bad port') })),
-    });
-    assert.equal(said.exit, 3);
-    assert.match(said.stderr, /cannot connect to port 10080/);
-  });
-
   for (const [option, value, words] of [
     ['--timeout', '3000000', /between 1ms and 24d/],
     ['--node', 'http://127.0.0.1:7400/pollux/', /below the path \/pollux\//],

@@ -8,7 +8,7 @@ import { flawOfPassword } from './secret-strength.ts';
  */
 export const decodeText = (bytes: Uint8Array): string =>
   legacyHookDecode(bytes)
-    .replaceAll(/\r\n?/g, '\n')
+    .replaceAll(/\r\r\n|\r\n?/g, '\n')
     .replaceAll(/^\ufeff/gm, '');
 
 /**

@@ -80,7 +80,7 @@ export function remarksOnChange(
       isUnsafe
         ? 'Producers and consumers go to the new queues at once. What waits in the old ones is read when their brokers are back.'
         : ofOrder,
-      'Only the SDK (0.2.0 or newer) and the gateway follow the topic, and only for the consumer groups that are declared with it.',
+      'Only the SDK and the gateway follow the topic, and only for the consumer groups that are declared with it.',
       ...(target === undefined ? [] : [targetNote(target, topic)]),
       ...where(
         closing !== null,

@@ -3,7 +3,7 @@ import { test } from 'node:test';
 import { decodeKey, decodePassword, decodePem, decodeText } from '../../../src/core/primitives/saved-text.ts';
 
 test('a text is the same in UTF-8, and in UTF-16 with a byte order mark', () => {
-  for (const end of ['\n', '\r\n', '\r']) {
+  for (const end of ['\n', '\r\n', '\r', '\r\r\n']) {
     const plain = `grüß${end}机房${end}`;
     const joined = `\ufeffgrüß${end}\ufeff机房${end}`;
     for (const bytes of [

@@ -42,7 +42,7 @@ export async function checkResendable(at: AtPlace, consumerGroup: string): Promi
   if (orThrow(groups.get(readers)).members.length > 0) return accepted(null);
   const { members } = orThrow(groups.get(consumerGroup));
   const remedy = members.some(({ clientId }) => clientId === SDK_CLIENT_ID)
-    ? `Its members need the SDK or the gateway of 0.4.0 or newer, and the ACL Read on topic ${resentTopic(consumerGroup)} and on group ${readers}. They notice a new topic or ACL within 30 s.`
+    ? `Its members need a current SDK or gateway, and the ACL Read on topic ${resentTopic(consumerGroup)} and on group ${readers}. They notice a new topic or ACL within 30 s.`
     : 'Only the SDK and the gateway read them. Start such a member, or resume the group if it is paused.';
   return refused(
     'invalidRequest',
