@@ -10,6 +10,7 @@ import { type TestContext, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { BASE_LEVEL, FEATURE_LEVEL } from '../../src/core/state/state-parts.ts';
 import { streamKey } from '../../src/core/streams/keys.ts';
+import { LAST_RELEASE } from '../released/releases.ts';
 import { eventually } from '../support/eventually.ts';
 import { declareTopic, type GroundServer, isWhole, operate, TOPIC } from '../support/ground.ts';
 import { leftOutIf } from '../support/left-out.ts';
@@ -107,6 +108,9 @@ test(
   async (t) => {
     const { former, tier, writer } = await tierOf(t, 'feeede52');
     const [, , lone] = tier.nodes;
+    const checked = await runPollux(['serve', '--config', lone.configFile, '--check']);
+    assert.equal(checked.code, 2);
+    assert.match(checked.stderr, /feature level 10.*Upgrade the tier to 0\.6\.0 first.*Or stop all nodes/);
     await lone.stop();
     tier.programs.set(lone.name, polluxEntry);
     await lone.start();
@@ -125,6 +129,26 @@ test(
     await assertFailsOver(tier, writer);
   },
 );
+
+test('a node of this build finishes the pending upgrade of a tier that a node of 0.6.0 leads', {
+  ...long('operations'),
+  ...leftOutIf(whyNoFormer('feeede52')),
+}, async (t) => {
+  const { tier, writer } = await tierOf(t, 'feeede52');
+  const [first, second, lone] = tier.nodes;
+  const previous = buildFormer(LAST_RELEASE.commit);
+  await Promise.all(tier.nodes.map((node) => node.stop()));
+  for (const { name } of [first, second]) tier.programs.set(name, previous.entry);
+  await Promise.all([first.start(), second.start()]);
+  await eventually('a node of 0.6.0 leads', () => tier.isReady(first));
+  const checked = await runPollux(['serve', '--config', first.configFile, '--check']);
+  assert.match(checked.stderr, /Run `pollux tier upgrade finish` first/);
+
+  tier.programs.set(lone.name, polluxEntry);
+  await lone.start();
+  await tier.untilLevel(BASE_LEVEL);
+  await assertFailsOver(tier, writer);
+});
 
 /** The users that 793f217 sets on the servers, with the passwords that it derives. */
 function formerLogins({ ground, servers }: UpgradedTier): Login[] {

@@ -1,5 +1,5 @@
 /**
- * What a node does while its tier is below {@link BASE_LEVEL}: it replays its log and votes, and its leader raises the level.
+ * What a node does while its tier is below {@link BASE_LEVEL}: it replays its log and votes, and has the level raised.
  * A majority is enough for that. The handshake keeps older releases out, and to wait for a lost node would leave the tier
  * without failovers.
  */
@@ -36,7 +36,7 @@ export function isServedBelowBaseLevel(request: ClientRequest, state: MetadataSt
 export class BaseLevelRaise {
   #dueMs = Number.NEGATIVE_INFINITY;
 
-  /** The command that a leader proposes now, if any. It is proposed again until it is applied. */
+  /** The command that is due now, if any. Followers propose it too, because a leader of 0.6.0 would wait for its operator. */
   takeCommand(state: MetadataState, nowMs: number): Command | null {
     if (awaitsRetention(state) || nowMs < this.#dueMs) return null;
     this.#dueMs = nowMs + PROPOSE_AGAIN_MS;

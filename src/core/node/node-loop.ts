@@ -494,10 +494,10 @@ export class NodeLoop {
   }
 
   #tickBelowBaseLevel(now: Instant): void {
-    const state = this.state();
-    const leads = mayDecide(this.#raft.status(), state);
-    const command = leads ? this.#baseLevelRaise.takeCommand(state, now.monotonicMs) : null;
-    if (command !== null) this.#perform([{ kind: 'propose', command, requester: null }]);
+    const command = this.#isCaughtUp(now)
+      ? this.#baseLevelRaise.takeCommand(this.state(), now.monotonicMs)
+      : null;
+    if (command !== null) this.#proposeUnawaited(command);
     this.#perform(this.#coordinator.tickBelowBaseLevel(now));
   }
 
@@ -513,13 +513,16 @@ export class NodeLoop {
     else this.#out.answer(requester, admitted);
   }
 
-  /** Nobody waits for the reply: the command is proposed again until it is applied. */
   #proposeSuccessor(now: Instant): void {
     if (!this.#coordinator.isReplaced()) return;
-    const { role, leader } = this.#raft.status();
     // A node that lags may not have applied `tier.resume` yet, and would stop the tier again.
     const command = this.#isCaughtUp(now) ? this.#coordinator.replacement.takeCommand(now.monotonicMs) : null;
-    if (command === null) return;
+    if (command !== null) this.#proposeUnawaited(command);
+  }
+
+  /** Nobody waits for the reply, so the caller proposes the command again until it is applied. */
+  #proposeUnawaited(command: Command): void {
+    const { role, leader } = this.#raft.status();
     if (role === 'leader') this.#perform([{ kind: 'propose', command, requester: null }]);
     else if (leader !== null) {
       const message = {
