@@ -21,6 +21,13 @@ export function expectedAnswers(release: string): Answers {
   return answers;
 }
 
+/** What the last release's command lines ask differently today. It sent `unsafe` only in a second request, for older nodes' sake. */
+export const CHANGED_REQUESTS: Readonly<Record<string, { readonly path: string }>> = {
+  'server resync orders-a orders-a-2 --unsafe': {
+    path: '/v1/groups/orders-a/replicas/orders-a-2/release?cluster=default&unsafe=true',
+  },
+};
+
 /** The parts of the last release's interfaces that are gone. They served only older programs, and its manual shows none. */
 export const WITHDRAWN = {
   openApi: ['POST /v1/sessions body.gaps: is gone', 'POST /v1/sessions answer.wantsGaps: is gone'],

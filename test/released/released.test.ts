@@ -19,7 +19,7 @@ import { buildDeclarations } from '../support/declarations.ts';
 import { repositoryRoot } from '../support/repository.ts';
 import { type Asked, askedBy } from './command-lines.ts';
 import { differences, isFields } from './compare.ts';
-import { WITHDRAWN } from './corrections.ts';
+import { CHANGED_REQUESTS, WITHDRAWN } from './corrections.ts';
 import { exportLines, type PackageExports, packageExports } from './package-exports.ts';
 import { type LogLine, markOf } from './released-log.ts';
 import { FIRST_RELEASE, fixturePath, LAST_RELEASE, RELEASES, readFixture } from './releases.ts';
@@ -108,8 +108,10 @@ describe(`the interfaces of ${LAST_RELEASE.version}`, () => {
     try {
       const lines = Object.entries(readFixture<Record<string, Asked>>(release, 'command-lines.json'));
       assert.ok(lines.length > 50);
-      for (const [line, asked] of lines)
-        assert.deepEqual(differences(asked, await askedBy(cli, line, directory, backup), line), []);
+      for (const [line, asked] of lines) {
+        const expected = { ...asked, ...CHANGED_REQUESTS[line] };
+        assert.deepEqual(differences(expected, await askedBy(cli, line, directory, backup), line), []);
+      }
     } finally {
       rmSync(directory, { recursive: true });
     }
