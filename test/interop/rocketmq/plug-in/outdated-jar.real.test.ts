@@ -27,28 +27,30 @@ const WITH_OUTDATED_SLAVE = { topic: TOPIC, name: 'outdated-slave', count: 20 };
 const outdatedPair: GroundPlanner = async () =>
   setPlan(() => ({}), { formerJar: await buildFormerJar(OUTDATED_RELEASE) });
 
-async function restartWith(stage: Stage, broker: Broker, jar: string): Promise<void> {
-  await broker.stop();
-  await eventually(`${broker.name} is neither the master nor a slave in sync`, async () => {
-    const { brokers } = await stage.detail();
-    const role = brokers.find(({ address }) => address === broker.address)?.role;
-    return role !== 'master' && role !== 'inSync';
-  });
+async function startWith(broker: Broker, jar: string): Promise<void> {
   rmSync(broker.libFolder, { recursive: true });
   cpSync(jar, join(broker.libFolder, basename(jar)));
   await broker.start();
 }
 
+async function restartSlaveWith(stage: Stage, jar: string): Promise<void> {
+  await stage.second.stop();
+  await stage.awaitMembers(1);
+  await startWith(stage.second, jar);
+}
+
 async function slaveOfOutdatedMaster(stage: Stage): Promise<void> {
   const { first, second } = stage;
-  await restartWith(stage, second, BROKER_HOOK);
+  await restartSlaveWith(stage, BROKER_HOOK);
   await stage.awaitMembers(2);
   await send(first, UNDER_OUTDATED_MASTER);
   await stage.awaitAlert('brokerUnfit', true);
   await assert.rejects(stage.elect(second), UPGRADE_STEP);
   await eventually('the slave logs the upgrade step', () => UPGRADE_STEP.test(second.log()));
 
-  await restartWith(stage, first, BROKER_HOOK);
+  await first.stop();
+  await stage.awaitAlert('masterless', true);
+  await startWith(first, BROKER_HOOK);
   await stage.awaitElected(first);
   await stage.awaitMembers(2);
   assert.equal((await reportOf(second)).fault, undefined);
@@ -57,7 +59,7 @@ async function slaveOfOutdatedMaster(stage: Stage): Promise<void> {
 
 async function outdatedSlave(stage: Stage): Promise<void> {
   const { first, second, ground } = stage;
-  await restartWith(stage, second, must(second.place.formerJar, 'the pair began with that jar'));
+  await restartSlaveWith(stage, must(second.place.formerJar, 'the pair began with that jar'));
   await send(first, WITH_OUTDATED_SLAVE);
   await awaitQueueEnd(second, TOPIC, UNDER_OUTDATED_MASTER.count + WITH_OUTDATED_SLAVE.count);
   await sleep(JOINS_WITHIN_MS);
@@ -65,7 +67,7 @@ async function outdatedSlave(stage: Stage): Promise<void> {
   assert.match(first.log(), UPGRADE_STEP);
   await stage.awaitAlert('plugInOutdated', true);
 
-  await restartWith(stage, second, BROKER_HOOK);
+  await restartSlaveWith(stage, BROKER_HOOK);
   await stage.awaitMembers(2);
 }
 
