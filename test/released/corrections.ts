@@ -1,5 +1,6 @@
 /** The results that a release got wrong, with the right ones. The fixtures stay as the release wrote them. */
 import type { Answers } from './answers.ts';
+import type { Asked } from './command-lines.ts';
 import { readFixture } from './releases.ts';
 
 /** RocketMQ's masters in each IDC of a release's fixture. Releases up to 0.4.0 left them out of the IDC's count. */
@@ -22,9 +23,11 @@ export function expectedAnswers(release: string): Answers {
 }
 
 /** What the last release's command lines ask differently today. It sent `unsafe` only in a second request, for older nodes' sake. */
-export const CHANGED_REQUESTS: Readonly<Record<string, { readonly path: string }>> = {
+export const CHANGED_REQUESTS: Readonly<Record<string, Asked>> = {
   'server resync orders-a orders-a-2 --unsafe': {
+    method: 'POST',
     path: '/v1/groups/orders-a/replicas/orders-a-2/release?cluster=default&unsafe=true',
+    body: null,
   },
 };
 

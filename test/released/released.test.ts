@@ -109,7 +109,7 @@ describe(`the interfaces of ${LAST_RELEASE.version}`, () => {
       const lines = Object.entries(readFixture<Record<string, Asked>>(release, 'command-lines.json'));
       assert.ok(lines.length > 50);
       for (const [line, asked] of lines) {
-        const expected = { ...asked, ...CHANGED_REQUESTS[line] };
+        const expected = CHANGED_REQUESTS[line] ?? asked;
         assert.deepEqual(differences(expected, await askedBy(cli, line, directory, backup), line), []);
       }
     } finally {
