@@ -45,7 +45,9 @@ async function assertFormerRefused(tier: UpgradedTier, former: FormerBuild): Pro
   await eventually('the former release says why it is refused', () =>
     said(back).slice(from).includes('the tier has finished its upgrade'),
   );
-  const refusal = new RegExp(`"msg":"[^"]*${back.name}[^"]*: the tier has finished its upgrade`);
+  const refusal = new RegExp(
+    `"msg":"[^"]*${back.name}[^"]*: one of the two nodes runs a release that is too old`,
+  );
   await eventually('the others name the node and the reason', () => refusal.test(said(first)));
   assert.equal(await tier.isReady(back), false);
   await back.stop();

@@ -114,9 +114,11 @@ export class UpgradedTier {
       changes.topics.length,
     ];
     const from = counts();
-    await eventually(`${ENOUGH_WRITES} more acknowledged writes of every writer`, () =>
-      counts().every((count, at) => count >= (from[at] ?? 0) + ENOUGH_WRITES),
-    );
+    await eventually(`${ENOUGH_WRITES} more acknowledged writes of every writer`, () => {
+      const gained = counts().map((count, at) => count - (from[at] ?? 0));
+      assert.ok(Math.min(...gained) >= ENOUGH_WRITES, `the writers have gained ${gained.join(', ')}`);
+      return true;
+    });
   }
 
   async isReady(node: TierNode): Promise<boolean> {
