@@ -93,7 +93,8 @@ export function createHttpListener(given: HttpListenerPorts): HttpListener {
       pulse.start();
       server.server.on('error', (error) => ports.onBug(error, { method: 'accept', url }));
       if (host === 'localhost') others = await listenOnRestOfLocalhost(server.server);
-      return url;
+      // Fastify does not know that the connections are encrypted before they reach it.
+      return ports.tls?.mode === 'enforcing' ? url.replace('http:', 'https:') : url;
     },
     async close() {
       for (const other of others) other.close();

@@ -27,7 +27,7 @@ const finish: Subcommand = (register) =>
       const query = { keepAcknowledgedMs: keepAcknowledged?.toString() };
       const answer = await ask('finishing the upgrade', 'upgradeFinish', { query });
       const lines = [
-        'The upgrade is finished: all features of this release are enabled.',
+        'The upgrade is finished: the tier uses all features of the release that its nodes run.',
         ...(answer.notes ?? []),
       ];
       if (keepAcknowledged !== undefined)

@@ -36,7 +36,7 @@ test('upgrade shows a line for each node, and what to do next', async () => {
   assert.deepEqual(JSON.parse(scripted.stdout), answer);
 });
 
-const FINISHED = 'The upgrade is finished: all features of this release are enabled.';
+const FINISHED = 'The upgrade is finished: the tier uses all features of the release that its nodes run.';
 
 test('upgrade finish makes one request, and announces nothing that the tier has not said', async () => {
   const ended = await runAgainst(() => json({ kind: 'committed', index: 7 }), ['tier', 'upgrade', 'finish']);
