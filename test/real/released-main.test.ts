@@ -128,14 +128,11 @@ async function openReleased(release: string, directory: string): Promise<OneNode
   return node;
 }
 
-/**
- * Each release costs three starts of a node. The directories of the release after each of these were filled in the same way,
- * and hold more.
- */
-const LONG_RELEASES = ['2e89f2db', 'fe927475', 'feeede52'];
+/** Each release costs three starts of a node. The next release's directories were filled in the same way as this one's, and hold more. */
+const LONG_RELEASE = '2e89f2db';
 
 for (const release of RELEASES)
-  describe(`release ${release}`, LONG_RELEASES.includes(release) ? long('operations') : {}, () => {
+  describe(`release ${release}`, release === LONG_RELEASE ? long('operations') : {}, () => {
     const answers = expectedAnswers(release);
 
     for (const [archive, kept] of [
