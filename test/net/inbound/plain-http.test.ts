@@ -74,6 +74,10 @@ describe('plain HTTP where TLS is enforced', () => {
       assert.deepEqual(refusedLogins, []);
     });
 
+  it('is not suggested by the URL that the node announces', async () => {
+    assert.match((await enforcingNode('none')).url, /^https:/);
+  });
+
   it('is refused for everything else', async () => {
     const { url, refusedLogins } = await enforcingNode('none');
     const lines = [
