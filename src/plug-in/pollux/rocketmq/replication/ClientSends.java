@@ -53,7 +53,7 @@ final class ClientSends implements Processors.Interceptor, PutMessageHook {
     if (MessageSysFlag.getTransactionValue(message.getSysFlag()) == MessageSysFlag.TRANSACTION_COMMIT_TYPE) return true;
     // The checkpoints and acknowledgements of POP consumers are timer messages for the revive topic.
     String destination = message.getProperty(MessageConst.PROPERTY_REAL_TOPIC);
-    return Redeliveries.isRedelivery() || PopAckConstants.isStartWithRevivePrefix(destination == null ? message.getTopic() : destination);
+    return ServiceThreads.isRedelivery() || PopAckConstants.isStartWithRevivePrefix(destination == null ? message.getTopic() : destination);
   }
 
   /**

@@ -1,8 +1,6 @@
 package pollux.rocketmq.replication;
 
 import io.netty.channel.ChannelHandlerContext;
-import java.util.Arrays;
-import java.util.List;
 import org.apache.rocketmq.broker.BrokerController;
 import org.apache.rocketmq.remoting.protocol.RemotingCommand;
 import org.apache.rocketmq.remoting.protocol.RequestCode;
@@ -22,21 +20,18 @@ import org.apache.rocketmq.remoting.protocol.ResponseCode;
  * <p>No thread waits here, because the broker handles retries on the few threads that also handle sends.
  */
 final class ConfirmedAnswers implements Processors.Interceptor {
-  /** The requests with which a slave copies that progress. */
-  static final List<Integer> PROGRESS_REQUESTS =
-      Arrays.asList(RequestCode.GET_ALL_DELAY_OFFSET, RequestCode.GET_TIMER_CHECK_POINT, RequestCode.GET_ALL_CONSUMER_OFFSET);
   /** A field in the nodes' resets. The nodes give the offsets to each slave themselves, and name a slave that lacks them. */
   private static final String COMMITS_AT_SLAVES = "polluxCommitsAtSlaves";
   private static final String RESET_UNCONFIRMED =
       "The master has reset the offsets, but its slaves have not confirmed the reset. A failover can undo it, so repeat it.";
 
-  private final ConsentHAService replication;
+  private final Mastership mastership;
   private final OffsetFeed offsets;
   private final MasterComparison comparison;
   private final MetadataFeed metadata;
 
-  ConfirmedAnswers(ConsentHAService replication, OffsetFeed offsets, MasterComparison comparison, MetadataFeed metadata) {
-    this.replication = replication;
+  ConfirmedAnswers(Mastership mastership, OffsetFeed offsets, MasterComparison comparison, MetadataFeed metadata) {
+    this.mastership = mastership;
     this.offsets = offsets;
     this.comparison = comparison;
     this.metadata = metadata;
@@ -44,7 +39,7 @@ final class ConfirmedAnswers implements Processors.Interceptor {
 
   void installIn(BrokerController broker) {
     Processors.intercept(broker, this, RequestCode.CONSUMER_SEND_MSG_BACK, RequestCode.INVOKE_BROKER_TO_RESET_OFFSET);
-    for (int code : PROGRESS_REQUESTS) Processors.intercept(broker, this, code);
+    for (int code : RequestMarks.PROGRESS_REQUESTS) Processors.intercept(broker, this, code);
   }
 
   @Override
@@ -53,7 +48,7 @@ final class ConfirmedAnswers implements Processors.Interceptor {
     if (!waitsForSlaves(request)) return stock.processor.processRequest(connection, request);
     if (code == RequestCode.GET_ALL_CONSUMER_OFFSET) return takeFromSlave(connection, request);
 
-    MasterEpoch epoch = replication.masterEpoch();
+    MasterEpoch epoch = mastership.masterEpoch();
     RemotingCommand answer = stock.processor.processRequest(connection, request);
     if (answer == null || answer.getCode() != ResponseCode.SUCCESS) return answer;
     HeldAnswer held = new HeldAnswer(connection, request);
@@ -77,7 +72,7 @@ final class ConfirmedAnswers implements Processors.Interceptor {
   private static boolean waitsForSlaves(RemotingCommand request) {
     if (request.isOnewayRPC()) return false;
     // Operators and the nodes have to read the progress also while the master waits for a slave.
-    if (PROGRESS_REQUESTS.contains(request.getCode())) return RequestMarks.isMarked(request);
+    if (RequestMarks.PROGRESS_REQUESTS.contains(request.getCode())) return RequestMarks.isMarked(request);
     return Processors.fieldOf(request, COMMITS_AT_SLAVES) == null;
   }
 }

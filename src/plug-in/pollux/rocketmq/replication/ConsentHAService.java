@@ -20,7 +20,7 @@ import pollux.rocketmq.store.WriteCheck;
  * truncates the log. Its own set is not used, because from 5.4.0 on it loses a slave whose connection closes, without
  * the controller's consent.
  */
-final class ConsentHAService extends AutoSwitchHAService {
+final class ConsentHAService extends AutoSwitchHAService implements Role {
   /** A number of replicas that is below any {@code minInSyncReplicas}, so that the store refuses the send. */
   private static final int REFUSES_SENDS = -1;
   /** A number of replicas that is above any {@code minInSyncReplicas}. */
@@ -32,7 +32,7 @@ final class ConsentHAService extends AutoSwitchHAService {
   private static final String NOT_ERASED = "pollux: the incomplete last message of the log could not be erased.";
 
   final MasterAddress masterAddress = new MasterAddress();
-  final SlaveConnections slaves = new SlaveConnections();
+  final SlaveConnections slaves;
   private final BrokerController broker;
   private final WriteGate gate;
   private final BrokerStore brokerStore;
@@ -51,8 +51,9 @@ final class ConsentHAService extends AutoSwitchHAService {
   /** Writes need one of these brokers as a member, unless the set is empty. Null until a controller has answered. */
   private volatile Set<Long> requiredMembers;
 
-  ConsentHAService(BrokerController broker, WriteGate gate, BrokerStore brokerStore, OwnFault fault, ClientSends clientSends) {
+  ConsentHAService(BrokerController broker, SlaveConnections slaves, WriteGate gate, BrokerStore brokerStore, OwnFault fault, ClientSends clientSends) {
     this.broker = broker;
+    this.slaves = slaves;
     this.gate = gate;
     this.brokerStore = brokerStore;
     this.fault = fault;
@@ -60,11 +61,15 @@ final class ConsentHAService extends AutoSwitchHAService {
     uncopiedTopics = new UncopiedTopics(broker.getTopicConfigManager(), brokerStore.queues);
   }
 
-  Following following() {
+  @Override
+  @OwnMethod
+  public Following following() {
     return following;
   }
 
-  MasterEpoch masterEpoch() {
+  @Override
+  @OwnMethod
+  public MasterEpoch masterEpoch() {
     return epoch;
   }
 
@@ -138,7 +143,7 @@ final class ConsentHAService extends AutoSwitchHAService {
       brokerStore.tail.removeInvalidTail();
       epochFile.truncateSuffixByOffset(brokerStore.log.end());
     } catch (IOException failure) {
-      Installation.LOG.error(NOT_ERASED, failure);
+      BrokerLog.LOG.error(NOT_ERASED, failure);
     }
   }
 
@@ -153,7 +158,7 @@ final class ConsentHAService extends AutoSwitchHAService {
     try {
       brokerStore.tail.eraseUpTo(formerEnd);
     } catch (IOException failure) {
-      Installation.LOG.error(NOT_ERASED, failure);
+      BrokerLog.LOG.error(NOT_ERASED, failure);
     }
     boolean endsInPadding = Math.max(truncatedAt, brokerStore.dispatchedUpTo()) > brokerStore.log.end();
     if (isBeingPromoted && endsInPadding) brokerStore.tail.completePadding();
@@ -191,7 +196,7 @@ final class ConsentHAService extends AutoSwitchHAService {
   private void begin(int masterEpoch) {
     if (epoch != null) epoch.end();
     // A master that is elected again keeps its log, and so any hole in it.
-    WriteCheck writeCheck = epoch == null ? new WriteCheck(brokerStore.log, () -> Installation.LOG.error(HOLE_IN_LOG)) : epoch.writeCheck;
+    WriteCheck writeCheck = epoch == null ? new WriteCheck(brokerStore.log, () -> BrokerLog.LOG.error(HOLE_IN_LOG)) : epoch.writeCheck;
     MasterEpoch next = new MasterEpoch(masterEpoch, getLocalBrokerId(), defaultMessageStore, writeCheck, this::lacksMembers);
     next.commit(broker.getReplicasManager().getSyncStateSet());
     epoch = next;
@@ -212,7 +217,7 @@ final class ConsentHAService extends AutoSwitchHAService {
     try {
       if (client == null) client = new GuardedHAClient(this, epochFile, slaveId, brokerStore);
     } catch (IOException failure) {
-      Installation.LOG.error("pollux: this broker cannot become a slave.", failure);
+      BrokerLog.LOG.error("pollux: this broker cannot become a slave.", failure);
       return false;
     }
     PrivateFields.setHaClient(this, client);

@@ -23,16 +23,16 @@ final class ConsumerPositions {
   private static final String FIRST_OFFSET_UNCONFIRMED = "The slaves have not confirmed the offset at which this consumer group begins.";
 
   private final BrokerController broker;
-  private final ConsentHAService replication;
+  private final Role role;
   private final OffsetFeed offsets;
   private final UncopiedOffsets uncopied = new UncopiedOffsets();
   private final FirstOffsets firstOffsets;
   private final StalePositions stalePositions;
   private final Semaphore deferrals = new Semaphore(MAX_DEFERRED_REQUESTS);
 
-  ConsumerPositions(BrokerController broker, ConsentHAService replication, OffsetFeed offsets, BrokerStore store) {
+  ConsumerPositions(BrokerController broker, Role role, OffsetFeed offsets, BrokerStore store) {
     this.broker = broker;
-    this.replication = replication;
+    this.role = role;
     this.offsets = offsets;
     firstOffsets = new FirstOffsets(broker, store, uncopied);
     stalePositions = new StalePositions(store);
@@ -47,14 +47,14 @@ final class ConsumerPositions {
 
   /** A consumer asks a slave while its route has no master. A returning broker may still have the offsets of a deleted topic. */
   private RemotingCommand query(ChannelHandlerContext connection, RemotingCommand request, Processors.Stock stock) throws Exception {
-    Following following = replication.following();
-    boolean isCurrent = replication.masterEpoch() != null || (following != null && !following.offsets.awaitsFirstCopy());
+    Following following = role.following();
+    boolean isCurrent = role.masterEpoch() != null || (following != null && !following.offsets.awaitsFirstCopy());
     return isCurrent ? stock.processor.processRequest(connection, request) : HeldAnswer.refusal("This broker has not copied its master's offsets yet.");
   }
 
   private RemotingCommand pull(ChannelHandlerContext connection, RemotingCommand request, Processors.Stock stock) throws Exception {
-    MasterEpoch epoch = replication.masterEpoch();
-    if (epoch == null && replication.following() == null) return HeldAnswer.refusal("This broker has no role yet.");
+    MasterEpoch epoch = role.masterEpoch();
+    if (epoch == null && role.following() == null) return HeldAnswer.refusal("This broker has no role yet.");
     ConsumerRequest pull = epoch == null ? null : ConsumerRequest.of(broker, request);
     if (pull == null || pull.queueId < 0) return stock.processor.processRequest(connection, request);
     if (!epoch.cleanlinessKnown.isDone() && defer(epoch.cleanlinessKnown, connection, request, stock, this::pull)) return null;
@@ -65,7 +65,7 @@ final class ConsumerPositions {
   }
 
   private RemotingCommand pop(ChannelHandlerContext connection, RemotingCommand request, Processors.Stock stock) throws Exception {
-    MasterEpoch epoch = replication.masterEpoch();
+    MasterEpoch epoch = role.masterEpoch();
     // Only a master can store the checkpoint by which an unacknowledged message is delivered again.
     if (epoch == null) return HeldAnswer.refusal(HeldAnswer.NOT_MASTER);
     ConsumerRequest pop = ConsumerRequest.of(broker, request);
@@ -75,7 +75,7 @@ final class ConsumerPositions {
 
   /** Consumers commit without asking for an answer. An operator's tool asks for one, and may set any offset. */
   private RemotingCommand commit(ChannelHandlerContext connection, RemotingCommand request, Processors.Stock stock) throws Exception {
-    MasterEpoch epoch = replication.masterEpoch();
+    MasterEpoch epoch = role.masterEpoch();
     ConsumerRequest commit = epoch == null || !request.isOnewayRPC() ? null : ConsumerRequest.of(broker, request);
     if (commit == null || commit.queueId < 0) return stock.processor.processRequest(connection, request);
     if (!epoch.cleanlinessKnown.isDone() && defer(epoch.cleanlinessKnown, connection, request, stock, this::commit)) return null;

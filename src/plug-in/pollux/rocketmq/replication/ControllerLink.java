@@ -95,7 +95,7 @@ final class ControllerLink {
       beginPolls();
     } catch (Throwable failure) {
       // The timer would never run a task again that has thrown.
-      Installation.LOG.error("pollux: the plug-in's periodic task has failed, and will run again.", failure);
+      BrokerLog.LOG.error("pollux: the plug-in's periodic task has failed, and will run again.", failure);
     }
   }
 
@@ -110,7 +110,7 @@ final class ControllerLink {
         || replication.masterAddress.isConnecting()
         || (epoch != null && !epoch.cleanlinessKnown.isDone());
     long periodMs = isNewEpoch ? 0 : isUrgent ? URGENT_POLL_PERIOD_MS : POLL_PERIOD_MS;
-    long nowMs = MasterEpoch.monotonicMs();
+    long nowMs = Clock.monotonicMs();
     for (String address : addresses) {
       Node node = nodes.computeIfAbsent(address, Node::new);
       if (node.isBeingPolled || nowMs < node.polledAtMs + periodMs) continue;
@@ -146,7 +146,7 @@ final class ControllerLink {
   }
 
   private void noteFailure(Node node, String cause) {
-    if (node.answers) Installation.LOG.warn("pollux: the plug-in gets no answer from {}: {}", node.address, cause);
+    if (node.answers) BrokerLog.LOG.warn("pollux: the plug-in gets no answer from {}: {}", node.address, cause);
     node.answers = false;
   }
 
@@ -185,7 +185,7 @@ final class ControllerLink {
   }
 
   private void beginProposal(MasterEpoch epoch) {
-    if (MasterEpoch.monotonicMs() < nextProposalAtMs) return;
+    if (Clock.monotonicMs() < nextProposalAtMs) return;
     List<Node> answering = new ArrayList<>(nodes.values());
     answering.removeIf(node -> !node.answers || node.isBeingPolled);
     if (answering.isEmpty()) return;
@@ -209,12 +209,12 @@ final class ControllerLink {
       }
       failures++;
       pauseMs = REFUSAL_PAUSE_MS;
-      Installation.LOG.warn("pollux: {} refuses the sync state set {}: {}", node.address, proposal.members, answer.getRemark());
+      BrokerLog.LOG.warn("pollux: {} refuses the sync state set {}: {}", node.address, proposal.members, answer.getRemark());
     } catch (Exception failure) {
       failures++;
       noteFailure(node, failure.toString());
     } finally {
-      nextProposalAtMs = MasterEpoch.monotonicMs() + pauseMs;
+      nextProposalAtMs = Clock.monotonicMs() + pauseMs;
     }
   }
 

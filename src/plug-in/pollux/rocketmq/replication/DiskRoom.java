@@ -19,17 +19,17 @@ final class DiskRoom implements PutMessageHook {
   private static final long RESERVE_BYTES = 8 << 20;
 
   private final MessageStore store;
-  private final ConsentHAService replication;
+  private final Mastership mastership;
   private final ClientSends clientSends;
 
-  DiskRoom(MessageStore store, ConsentHAService replication, ClientSends clientSends) {
+  DiskRoom(MessageStore store, Mastership mastership, ClientSends clientSends) {
     this.store = store;
-    this.replication = replication;
+    this.mastership = mastership;
     this.clientSends = clientSends;
   }
 
   boolean wouldLose(MessageExt message) {
-    MasterEpoch epoch = replication.masterEpoch();
+    MasterEpoch epoch = mastership.masterEpoch();
     if (epoch != null && epoch.writeCheck.findsHole()) return true;
     MappedFile lastFile = store.getCommitLog().getMappedFileQueue().getLastMappedFile();
     long bodyBytes = message.getBody() == null ? 0 : message.getBody().length;
@@ -44,7 +44,7 @@ final class DiskRoom implements PutMessageHook {
   /** The broker repeats a POP checkpoint and the check of a transaction after a refusal. {@link Redeliveries} wait instead. */
   @Override
   public PutMessageResult executeBeforePutMessage(MessageExt message) {
-    boolean isRepeated = TransactionCheckAbort.isCheckThread() || (clientSends.isOwnMessage() && !Redeliveries.isRedelivery());
+    boolean isRepeated = ServiceThreads.isCheckThread() || (clientSends.isOwnMessage() && !ServiceThreads.isRedelivery());
     return isRepeated && wouldLose(message) ? new PutMessageResult(PutMessageStatus.SERVICE_NOT_AVAILABLE, null) : null;
   }
 }

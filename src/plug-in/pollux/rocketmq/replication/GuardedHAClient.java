@@ -90,7 +90,7 @@ final class GuardedHAClient extends AutoSwitchHAClient {
    */
   @Override
   public void closeMasterAndWait() {
-    if (MasterEpoch.monotonicMs() >= youngUntilMs) {
+    if (Clock.monotonicMs() >= youngUntilMs) {
       super.closeMasterAndWait();
       return;
     }
@@ -114,7 +114,7 @@ final class GuardedHAClient extends AutoSwitchHAClient {
         throw new UncheckedIOException(failure);
       }
       handshakes++;
-      youngUntilMs = MasterEpoch.monotonicMs() + YOUNG_CONNECTION_MS;
+      youngUntilMs = Clock.monotonicMs() + YOUNG_CONNECTION_MS;
     }
     super.changeCurrentState(state);
   }

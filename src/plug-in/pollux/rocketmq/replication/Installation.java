@@ -6,9 +6,6 @@ import java.util.List;
 import java.util.Map;
 import org.apache.rocketmq.broker.BrokerController;
 import org.apache.rocketmq.broker.plugin.BrokerAttachedPlugin;
-import org.apache.rocketmq.common.constant.LoggerName;
-import org.apache.rocketmq.logging.org.slf4j.Logger;
-import org.apache.rocketmq.logging.org.slf4j.LoggerFactory;
 import org.apache.rocketmq.remoting.RPCHook;
 import org.apache.rocketmq.remoting.netty.NettyRemotingClient;
 import org.apache.rocketmq.store.DefaultMessageStore;
@@ -21,13 +18,11 @@ import pollux.rocketmq.store.LogTail;
 import pollux.rocketmq.store.Recovery;
 
 /**
- * Puts the classes of this package into a starting broker, and starts and stops them with it.
+ * Puts the plug-in's classes into a starting broker, and starts and stops them with it.
  *
  * <p>Invariant: a broker that names the plug-in runs with all of it, or does not start.
  */
 public final class Installation implements BrokerAttachedPlugin {
-  static final Logger LOG = LoggerFactory.getLogger(LoggerName.BROKER_LOGGER_NAME);
-
   private final BrokerController broker;
   private final MessageStore store;
   private final WriteGate gate = new WriteGate();
@@ -50,12 +45,13 @@ public final class Installation implements BrokerAttachedPlugin {
     LogTail tail = new LogTail(stockStore, () -> PrivateFields.dispatcherOf(stockStore));
     brokerStore = new BrokerStore(stockStore, tail, broker.getTopicConfigManager().getTopicConfigTable(), this::onTopicCleared);
     OwnFault fault = new OwnFault(Paths.get(store.getMessageStoreConfig().getStorePathRootDir()));
-    replication = new ConsentHAService(broker, gate, brokerStore, fault, clientSends);
-    offsets = new OffsetFeed(broker, replication);
+    SlaveConnections slaves = new SlaveConnections();
+    replication = new ConsentHAService(broker, slaves, gate, brokerStore, fault, clientSends);
+    offsets = new OffsetFeed(broker, replication, slaves, () -> MetadataFeed.versionOf(broker));
     topicDeletion = new TopicDeletion(broker, replication, offsets, brokerStore);
-    metadata = new MetadataFeed(broker, replication);
+    metadata = new MetadataFeed(broker, replication, slaves);
     ReadCheck readCheck = new ReadCheck(broker, brokerStore);
-    comparison = new MasterComparison(replication, brokerStore, fault, readCheck);
+    comparison = new MasterComparison(replication, slaves, brokerStore, fault, readCheck, replication::updateConfirmOffsetWhenSlaveAck);
     status = new StatusReport(replication, brokerStore, fault, readCheck);
     recovery = new Recovery(stockStore, brokerStore.queues);
   }
@@ -68,7 +64,7 @@ public final class Installation implements BrokerAttachedPlugin {
   /** The first step, while the broker builds its store. Returns that broker. */
   public static BrokerController begin(MessageStorePluginContext context, MessageStore store, Class<?> plugIn) {
     try {
-      Requirements.checkShape();
+      Requirements.checkShape(Installation.class);
       BrokerController broker = PrivateFields.brokerOf(context);
       Requirements.checkRelease(broker);
       Requirements.checkSettings(broker, plugIn);
@@ -137,7 +133,7 @@ public final class Installation implements BrokerAttachedPlugin {
     offsets.start();
     comparison.start();
     link.start();
-    LOG.info("pollux: the plug-in runs. As a master, this broker drops a slave only with the controller's consent.");
+    BrokerLog.LOG.info("pollux: the plug-in runs. As a master, this broker drops a slave only with the controller's consent.");
   }
 
   @Override

@@ -31,10 +31,10 @@ final class Linkage {
 
   private Linkage() {}
 
-  /** Checks every class of the plug-in that {@link Installation} leads to. Throws a LinkageError that names the first difference. */
-  static void check() {
+  /** Checks every class of the plug-in that {@code first} leads to. Throws a LinkageError that names the first difference. */
+  static void check(Class<?> first) {
     try {
-      new Linkage().checkFrom(Installation.class.getName());
+      new Linkage().checkFrom(first.getName());
     } catch (ClassNotFoundException | IOException failure) {
       throw new LinkageError(failure.toString());
     }
@@ -72,7 +72,7 @@ final class Linkage {
     if (!signaturesOf(owner).contains(member.name + member.descriptor)) throw changed(owner, member.name);
   }
 
-  /** In a subclass of RocketMQ's classes, every public or protected method of an instance has to override one. */
+  /** In a subclass of RocketMQ's classes, every public or protected method of an instance has to override one, unless it is an {@link OwnMethod}. */
   private void checkOverrides(Class<?> own) {
     if (own.isInterface() || Modifier.isAbstract(own.getModifiers())) return;
     for (Method method : own.getMethods()) {
@@ -81,6 +81,7 @@ final class Linkage {
     Class<?> base = own.getSuperclass();
     if (!base.getName().startsWith(ROCKETMQ_PACKAGE)) return;
     for (Method method : own.getDeclaredMethods()) {
+      if (method.isAnnotationPresent(OwnMethod.class)) continue;
       int modifiers = method.getModifiers();
       boolean overrides = !Modifier.isStatic(modifiers) && (Modifier.isPublic(modifiers) || Modifier.isProtected(modifiers));
       if (overrides && !signaturesOf(base).contains(signatureOf(method))) throw changed(base, method.getName());

@@ -26,7 +26,7 @@ final class MasterAddress {
   synchronized void follow(HAClient client, int masterEpoch) {
     this.client = client;
     this.masterEpoch = masterEpoch;
-    promptUntilMs = MasterEpoch.monotonicMs() + PROMPT_RETRIES_MS;
+    promptUntilMs = Clock.monotonicMs() + PROMPT_RETRIES_MS;
   }
 
   synchronized void stopFollowing() {
@@ -36,12 +36,12 @@ final class MasterAddress {
   /** Whether the broker has just become a slave, and does not replicate. A re-elected master may close its connection. */
   synchronized boolean isConnecting() {
     if (client == null || client.getCurrentState() == HAConnectionState.TRANSFER) return false;
-    return MasterEpoch.monotonicMs() < promptUntilMs;
+    return Clock.monotonicMs() < promptUntilMs;
   }
 
   /** Takes a node's answer. {@code address} is null if the node does not know the address, or withholds it. */
   synchronized void answered(int epoch, String address) {
-    answerValidUntilMs = MasterEpoch.monotonicMs() + ANSWER_VALID_MS;
+    answerValidUntilMs = Clock.monotonicMs() + ANSWER_VALID_MS;
     if (client == null || epoch != masterEpoch || address == null) return;
     client.updateHaMasterAddress(address);
     if (isConnecting() && client.getCurrentState() == HAConnectionState.READY) client.wakeup();
@@ -49,6 +49,6 @@ final class MasterAddress {
 
   /** Takes an address without an epoch. A broker needs it under controllers that do not know the plug-in. */
   synchronized void offered(String address) {
-    if (client != null && MasterEpoch.monotonicMs() >= answerValidUntilMs) client.updateHaMasterAddress(address);
+    if (client != null && Clock.monotonicMs() >= answerValidUntilMs) client.updateHaMasterAddress(address);
   }
 }

@@ -1,5 +1,6 @@
 package pollux.rocketmq.replication;
 
+import java.util.function.LongConsumer;
 import static pollux.rocketmq.replication.ComparisonProtocol.endOfBlock;
 
 import io.netty.channel.ChannelHandlerContext;
@@ -32,18 +33,23 @@ final class MasterComparison {
   /** A slave's dispatcher can be ahead of its master's for a moment. */
   private static final long DISPATCH_WAIT_MS = 1_000;
 
-  private final ConsentHAService replication;
+  private final Mastership mastership;
+  private final SlaveConnections slaves;
+  /** Gets the id of a slave whose fitness has changed, so that the membership learns of that at once. */
+  private final LongConsumer onVerdict;
   private final BrokerStore store;
   private final OwnFault fault;
   private final ReadCheck readCheck;
   private final SlaveRequests requests;
 
-  MasterComparison(ConsentHAService replication, BrokerStore store, OwnFault fault, ReadCheck readCheck) {
-    this.replication = replication;
+  MasterComparison(Mastership mastership, SlaveConnections slaves, BrokerStore store, OwnFault fault, ReadCheck readCheck, LongConsumer onVerdict) {
+    this.mastership = mastership;
+    this.slaves = slaves;
+    this.onVerdict = onVerdict;
     this.store = store;
     this.fault = fault;
     this.readCheck = readCheck;
-    requests = new SlaveRequests(replication.slaves, "pollux-comparison");
+    requests = new SlaveRequests(slaves, "pollux-comparison");
   }
 
   void start() {
@@ -59,7 +65,7 @@ final class MasterComparison {
   }
 
   private void checkOwnCopy() {
-    MasterEpoch epoch = replication.masterEpoch();
+    MasterEpoch epoch = mastership.masterEpoch();
     if (epoch == null) return;
     readCheck.check(epoch);
     OwnFault.Fault known = fault.current();
@@ -68,8 +74,8 @@ final class MasterComparison {
   }
 
   private void serve(long slaveId, RemotingCommand request, HeldAnswer held) throws IOException, InterruptedException {
-    MasterEpoch epoch = replication.masterEpoch();
-    SlaveConnection connection = replication.slaves.newestOf(slaveId);
+    MasterEpoch epoch = mastership.masterEpoch();
+    SlaveConnection connection = slaves.newestOf(slaveId);
     if (epoch == null || connection == null) {
       held.refuse(epoch == null ? HeldAnswer.NOT_MASTER : "This slave has no replication connection.");
       return;
@@ -112,10 +118,10 @@ final class MasterComparison {
       connection.differingBlock = -1;
     }
     if (connection.fitness.getAndSet(fitness) == fitness) return;
-    if (fitness == Fitness.FIT) Installation.LOG.info("pollux: the copy of broker {} equals this master's.", connection.getSlaveId());
-    else Installation.LOG.warn("pollux: the copy of broker {} differs from this master's.", connection.getSlaveId());
+    if (fitness == Fitness.FIT) BrokerLog.LOG.info("pollux: the copy of broker {} equals this master's.", connection.getSlaveId());
+    else BrokerLog.LOG.warn("pollux: the copy of broker {} differs from this master's.", connection.getSlaveId());
     // In a quiet set, the slave's next report would come only with its next heartbeat.
-    replication.updateConfirmOffsetWhenSlaveAck(connection.getSlaveId());
+    onVerdict.accept(connection.getSlaveId());
   }
 
   private void compareLog(SlaveConnection connection, DataInputStream body, RemotingCommand answer) throws IOException {
@@ -146,7 +152,7 @@ final class MasterComparison {
     OwnFault.Fault known = fault.current();
     answer.addExtField(ComparisonProtocol.RECORD_START, String.valueOf(recordStart));
     answer.addExtField(ComparisonProtocol.BLOCK_END, String.valueOf(blockEnd));
-    boolean awaitsWitness = connection.wasEqual && replication.slaves.witnessesBeside(connection).findAny().isPresent();
+    boolean awaitsWitness = connection.wasEqual && slaves.witnessesBeside(connection).findAny().isPresent();
     answer.addExtField(ComparisonProtocol.AWAITS_WITNESS, String.valueOf(awaitsWitness));
     answer.addExtField(ComparisonProtocol.MAY_COPY, String.valueOf(known == null || known.logOffset <= recordStart));
   }
@@ -158,7 +164,7 @@ final class MasterComparison {
   private boolean isOutvoted(SlaveConnection connection, long block) {
     OwnFault.Fault known = fault.current();
     boolean isKnownDamage = known != null && block < known.logOffset && known.logOffset <= block + ComparisonProtocol.BLOCK_BYTES;
-    return isKnownDamage || (connection.wasEqual && replication.slaves.witnessesBeside(connection).anyMatch(other -> other.differingBlock == block));
+    return isKnownDamage || (connection.wasEqual && slaves.witnessesBeside(connection).anyMatch(other -> other.differingBlock == block));
   }
 
   private void reportDamage(long recordStart, long blockEnd) {
@@ -199,10 +205,10 @@ final class MasterComparison {
   }
 
   private void awaitDispatch(long offset) throws IOException, InterruptedException {
-    long deadlineMs = MasterEpoch.monotonicMs() + DISPATCH_WAIT_MS;
+    long deadlineMs = Clock.monotonicMs() + DISPATCH_WAIT_MS;
     // A dispatcher that has passed a file's padding is at the start of the next file, which may not exist yet.
     while (store.dispatchedUpTo() < Math.min(offset, store.log.end())) {
-      if (MasterEpoch.monotonicMs() > deadlineMs) throw new IOException("the master has not dispatched its log up to " + offset);
+      if (Clock.monotonicMs() > deadlineMs) throw new IOException("the master has not dispatched its log up to " + offset);
       TimeUnit.MILLISECONDS.sleep(5);
     }
     store.lastDispatch.awaitQueued(DISPATCH_WAIT_MS);

@@ -5,7 +5,6 @@ import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.TimeUnit;
 import java.util.function.BooleanSupplier;
 import java.util.function.LongSupplier;
 import org.apache.rocketmq.remoting.protocol.body.SyncStateSet;
@@ -26,7 +25,7 @@ final class MasterEpoch {
   final WriteCheck writeCheck;
   /** Completes once a node has said whether the epoch is unclean, or has failed to say that in time. */
   final CompletableFuture<Void> cleanlinessKnown = new CompletableFuture<>();
-  private final long beganMs = monotonicMs();
+  private final long beganMs = Clock.monotonicMs();
   private volatile boolean isUnclean;
   private final MessageStore store;
   private final WaitingSends sends = new WaitingSends();
@@ -42,10 +41,6 @@ final class MasterEpoch {
     membership = new Membership(brokerId, logEnd, store::setConfirmOffset, lacksMembers);
   }
 
-  static long monotonicMs() {
-    return TimeUnit.NANOSECONDS.toMillis(System.nanoTime());
-  }
-
   /** Whether the master's log may lack messages that consumers have read, as after an unsafe election or a recovery. */
   boolean isUnclean() {
     return isUnclean;
@@ -57,9 +52,9 @@ final class MasterEpoch {
   }
 
   void commit(SyncStateSet set) {
-    if (!membership.commit(set.getSyncStateSet(), set.getSyncStateSetEpoch(), monotonicMs())) return;
+    if (!membership.commit(set.getSyncStateSet(), set.getSyncStateSetEpoch(), Clock.monotonicMs())) return;
     answerSends();
-    Installation.LOG.info("pollux: in master epoch {}, the controller has committed {}.", number, set);
+    BrokerLog.LOG.info("pollux: in master epoch {}, the controller has committed {}.", number, set);
   }
 
   /**
@@ -108,7 +103,7 @@ final class MasterEpoch {
   }
 
   void acknowledged(long slaveId, long offset, Membership.Fitness fitness) {
-    membership.acknowledged(slaveId, offset, fitness, monotonicMs());
+    membership.acknowledged(slaveId, offset, fitness, Clock.monotonicMs());
     answerSends();
     answerSlave(slaveId);
   }
@@ -119,10 +114,10 @@ final class MasterEpoch {
   }
 
   void checkTimeouts() {
-    membership.checkLag(monotonicMs(), store.getMessageStoreConfig().getHaMaxTimeSlaveNotCatchup());
+    membership.checkLag(Clock.monotonicMs(), store.getMessageStoreConfig().getHaMaxTimeSlaveNotCatchup());
     answerSends();
     answersToSlaves.keySet().forEach(this::answerSlave);
-    if (monotonicMs() - beganMs > NODES_ANSWER_WITHIN_MS) cleanlinessKnown.complete(null);
+    if (Clock.monotonicMs() - beganMs > NODES_ANSWER_WITHIN_MS) cleanlinessKnown.complete(null);
   }
 
   void end() {

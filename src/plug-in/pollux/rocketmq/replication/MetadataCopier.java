@@ -54,13 +54,13 @@ final class MetadataCopier extends SlaveLoop {
 
   @Override
   void step() throws Exception {
-    long beganMs = MasterEpoch.monotonicMs();
+    long beganMs = Clock.monotonicMs();
     MetadataOffer offer = offsets.metadataOffer();
     if (offer != null) {
       if (offer.version != null) copyIfChanged(offer.version);
       noteCopied(offer);
     }
-    pause(POLL_MS + PAUSE_FACTOR * (MasterEpoch.monotonicMs() - beganMs));
+    pause(POLL_MS + PAUSE_FACTOR * (Clock.monotonicMs() - beganMs));
   }
 
   private synchronized void noteCopied(MetadataOffer offer) {
@@ -82,7 +82,7 @@ final class MetadataCopier extends SlaveLoop {
       apply(topics, groups, read(body, MessageRequestModeSerializeWrapper.class));
     }
     copiedVersion = version;
-    report(Installation.LOG::info, "copies topics and consumer groups from " + master.address + ".");
+    report(BrokerLog.LOG::info, "copies topics and consumer groups from " + master.address + ".");
   }
 
   private static <T> T read(DataInputStream body, Class<T> type) throws IOException {

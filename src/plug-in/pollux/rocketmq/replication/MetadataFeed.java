@@ -19,13 +19,13 @@ import org.apache.rocketmq.remoting.protocol.body.TopicConfigSerializeWrapper;
 /** Gives a master's topics, consumer groups and request modes to the {@link MetadataCopier} of a slave. */
 final class MetadataFeed {
   private final BrokerController broker;
-  private final ConsentHAService replication;
+  private final Mastership mastership;
   private final SlaveRequests requests;
 
-  MetadataFeed(BrokerController broker, ConsentHAService replication) {
+  MetadataFeed(BrokerController broker, Mastership mastership, SlaveConnections slaves) {
     this.broker = broker;
-    this.replication = replication;
-    requests = new SlaveRequests(replication.slaves, "pollux-metadata-feed");
+    this.mastership = mastership;
+    requests = new SlaveRequests(slaves, "pollux-metadata-feed");
   }
 
   /** A text that changes with the metadata. The request modes, which say whether a group pulls or pops, have no version of their own. */
@@ -48,7 +48,7 @@ final class MetadataFeed {
   }
 
   private void serve(long slaveId, RemotingCommand request, HeldAnswer held) throws IOException {
-    if (replication.masterEpoch() == null) {
+    if (mastership.masterEpoch() == null) {
       held.refuse(HeldAnswer.NOT_MASTER);
       return;
     }

@@ -56,7 +56,7 @@ final class OffsetCopier extends SlaveLoop {
   private String cursor = NO_CURSOR;
   /** Null between two sweeps. */
   private String sweepCursor;
-  private long sweepDueAtMs = MasterEpoch.monotonicMs() + SWEEP_PERIOD_MS;
+  private long sweepDueAtMs = Clock.monotonicMs() + SWEEP_PERIOD_MS;
   /** The queues of each subscription on the pages so far. Null unless the whole table is being copied. */
   private Map<String, Set<Integer>> queuesOfMaster;
   private volatile boolean hasCopiedAll;
@@ -64,7 +64,7 @@ final class OffsetCopier extends SlaveLoop {
   private volatile boolean hasStockMaster;
   private volatile boolean hasOutdatedMaster;
   private volatile MetadataOffer metadataOffer;
-  private volatile long copiedAtMs = MasterEpoch.monotonicMs();
+  private volatile long copiedAtMs = Clock.monotonicMs();
 
   OffsetCopier(BrokerController broker, MasterClient master, LongSupplier logEnd) {
     super("pollux-offset-copier", "copy consumer offsets from " + master.address, FAILURE_PAUSE_MS);
@@ -94,7 +94,7 @@ final class OffsetCopier extends SlaveLoop {
 
   /** The time since the slave last had all offsets. Empty if the master has no feed. */
   OptionalLong ageMs() {
-    return hasStockMaster ? OptionalLong.empty() : OptionalLong.of(MasterEpoch.monotonicMs() - copiedAtMs);
+    return hasStockMaster ? OptionalLong.empty() : OptionalLong.of(Clock.monotonicMs() - copiedAtMs);
   }
 
   /** A slave that was down has missed the removal of a deleted topic's offsets. The topic may exist again, so it then copies all offsets anew. */
@@ -120,18 +120,18 @@ final class OffsetCopier extends SlaveLoop {
     hasStockMaster = Processors.fieldOf(answer, CURSOR) == null;
     hasOutdatedMaster = !hasStockMaster && metadataOffer.version == null;
     if (hasStockMaster) {
-      report(Installation.LOG::info, "leaves the consumer offsets to RocketMQ's own copy, because " + master.address + " runs without the plug-in.");
+      report(BrokerLog.LOG::info, "leaves the consumer offsets to RocketMQ's own copy, because " + master.address + " runs without the plug-in.");
       pause(STOCK_MASTER_PAUSE_MS);
-      copiedAtMs = MasterEpoch.monotonicMs();
+      copiedAtMs = Clock.monotonicMs();
       return;
     }
     applyChanges(answer);
     cursor = Processors.fieldOf(answer, CURSOR);
     if (!isLastPage(answer)) return;
-    copiedAtMs = MasterEpoch.monotonicMs();
-    report(Installation.LOG::info, "copies consumer offsets from " + master.address + ".");
-    if (MasterEpoch.monotonicMs() >= sweepDueAtMs) {
-      sweepDueAtMs = MasterEpoch.monotonicMs() + SWEEP_PERIOD_MS;
+    copiedAtMs = Clock.monotonicMs();
+    report(BrokerLog.LOG::info, "copies consumer offsets from " + master.address + ".");
+    if (Clock.monotonicMs() >= sweepDueAtMs) {
+      sweepDueAtMs = Clock.monotonicMs() + SWEEP_PERIOD_MS;
       sweepCursor = NO_CURSOR;
     }
     if (sweepCursor != null) sweepNextPage();

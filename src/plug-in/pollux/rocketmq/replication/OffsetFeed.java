@@ -8,6 +8,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.function.Supplier;
 import org.apache.rocketmq.broker.BrokerController;
 import org.apache.rocketmq.remoting.protocol.RemotingCommand;
 import org.apache.rocketmq.remoting.protocol.ResponseCode;
@@ -30,7 +31,9 @@ final class OffsetFeed {
   private static final int MAX_CHANGES_OF_PAGE = 10_000;
 
   private final BrokerController broker;
-  private final ConsentHAService replication;
+  private final Mastership mastership;
+  private final SlaveConnections slaves;
+  private final Supplier<String> metadataVersion;
   private final SlaveRequests requests;
   /** Null while this broker is not the master. */
   private MasterEpoch epoch;
@@ -42,10 +45,12 @@ final class OffsetFeed {
   /** Shared by all who have asked for a round that has not begun. Guarded by this object's lock. */
   private CompletableFuture<PutMessageStatus> nextCopies;
 
-  OffsetFeed(BrokerController broker, ConsentHAService replication) {
+  OffsetFeed(BrokerController broker, Mastership mastership, SlaveConnections slaves, Supplier<String> metadataVersion) {
     this.broker = broker;
-    this.replication = replication;
-    requests = new SlaveRequests(replication.slaves, "pollux-offset-feed");
+    this.mastership = mastership;
+    this.slaves = slaves;
+    this.metadataVersion = metadataVersion;
+    requests = new SlaveRequests(slaves, "pollux-offset-feed");
   }
 
   void start() {
@@ -69,7 +74,7 @@ final class OffsetFeed {
       nextCopies = new CompletableFuture<>();
       requests.execute(this::beginAwaitedRound);
     }
-    return nextCopies.thenApply(status -> replication.masterEpoch() == ofChange ? status : PutMessageStatus.FLUSH_SLAVE_TIMEOUT);
+    return nextCopies.thenApply(status -> mastership.masterEpoch() == ofChange ? status : PutMessageStatus.FLUSH_SLAVE_TIMEOUT);
   }
 
   private synchronized CompletableFuture<PutMessageStatus> takeNextCopies() {
@@ -92,7 +97,7 @@ final class OffsetFeed {
   }
 
   private void nextRound() {
-    boolean isNewEpoch = epoch != replication.masterEpoch();
+    boolean isNewEpoch = epoch != mastership.masterEpoch();
     if (isNewEpoch) changeEpoch();
     if (epoch == null) return;
     boolean hasAddedOrRemoved = journal.record(broker.getConsumerOffsetManager().getOffsetTable());
@@ -112,13 +117,13 @@ final class OffsetFeed {
       answerAwaitedCopies();
     }
     waitingRequests.clear();
-    epoch = replication.masterEpoch();
+    epoch = mastership.masterEpoch();
     journal = new OffsetJournal();
     awaitedCopies = new WaitingSends();
   }
 
   private void serve(long slaveId, RemotingCommand request, HeldAnswer held) {
-    if (epoch != replication.masterEpoch()) nextRound();
+    if (epoch != mastership.masterEpoch()) nextRound();
     if (epoch == null) {
       held.refuse(HeldAnswer.NOT_MASTER);
       return;
@@ -133,7 +138,7 @@ final class OffsetFeed {
       refuseOutdated(slaveId, held);
       return;
     }
-    replication.slaves.notePlugIn(slaveId);
+    slaves.notePlugIn(slaveId);
     // A sweep would repeat old removals of offsets that exist again.
     Runnable send = () -> sendPage(held, slaveId, copiedChange, journal.pageAfter(copiedChange, MAX_CHANGES_OF_PAGE, !isSweep));
     if (isSweep || copiedChange < journal.lastChange()) send.run();
@@ -142,7 +147,7 @@ final class OffsetFeed {
 
   private void refuseOutdated(long slaveId, HeldAnswer held) {
     String refusal = OutdatedPlugIn.refusalOf(slaveId);
-    if (replication.slaves.keepOut(slaveId)) Installation.LOG.error("pollux: {}", refusal);
+    if (slaves.keepOut(slaveId)) BrokerLog.LOG.error("pollux: {}", refusal);
     held.refuse(refusal);
   }
 
@@ -151,7 +156,7 @@ final class OffsetFeed {
     changes.setOffsetTable(page.offsets);
     RemotingCommand answer = answerWith(changes);
     answer.addExtField(OffsetCopier.CURSOR, page.cursor);
-    answer.addExtField(OffsetCopier.METADATA_VERSION, MetadataFeed.versionOf(broker));
+    answer.addExtField(OffsetCopier.METADATA_VERSION, metadataVersion.get());
     if (!page.isLast) answer.addExtField(OffsetCopier.HAS_MORE, "true");
     if (copiedChange == OffsetJournal.NO_CHANGE) {
       answer.addExtField(OffsetCopier.BEGINS_WHOLE_TABLE, "true");
@@ -171,7 +176,7 @@ final class OffsetFeed {
   private void answerAwaitedCopies() {
     Set<Long> copying = new HashSet<>(epoch.membership.awaited());
     // A slave that has asked earlier in this epoch may have been restarted without the plug-in.
-    copying.removeIf(replication.slaves::isConnectedWithoutPlugIn);
+    copying.removeIf(slaves::isConnectedWithoutPlugIn);
     awaitedCopies.answer(journal.changeOfAll(copying));
   }
 }

@@ -40,7 +40,7 @@ final class OwnFault {
   OwnFault(Path storeFolder) {
     file = storeFolder.resolve(FILE_NAME);
     if (!Files.exists(file)) return;
-    long nowMs = MasterEpoch.monotonicMs();
+    long nowMs = Clock.monotonicMs();
     try {
       List<String> lines = Files.readAllLines(file, StandardCharsets.UTF_8);
       current = new Fault(lines.get(0), Long.parseLong(lines.get(1)), lines.get(2), nowMs);
@@ -57,24 +57,24 @@ final class OwnFault {
   synchronized void set(String code, long logOffset, String detail) {
     Fault known = current;
     if (known != null && known.detail.equals(detail)) return;
-    current = new Fault(code, logOffset, detail, known == null ? MasterEpoch.monotonicMs() : known.sinceMs);
-    Installation.LOG.warn("pollux: this broker must not be elected, because {}.", detail);
+    current = new Fault(code, logOffset, detail, known == null ? Clock.monotonicMs() : known.sinceMs);
+    BrokerLog.LOG.warn("pollux: this broker must not be elected, because {}.", detail);
     try {
       List<String> lines = Arrays.asList(code, String.valueOf(logOffset), detail);
       Files.write(file, lines, StandardOpenOption.CREATE, StandardOpenOption.TRUNCATE_EXISTING, StandardOpenOption.SYNC);
     } catch (IOException failure) {
-      Installation.LOG.error("pollux: {} cannot be written, so the broker forgets that fault if it restarts.", file, failure);
+      BrokerLog.LOG.error("pollux: {} cannot be written, so the broker forgets that fault if it restarts.", file, failure);
     }
   }
 
   synchronized void clear() {
     if (current == null) return;
     current = null;
-    Installation.LOG.info("pollux: this broker no longer reports a fault of its copy.");
+    BrokerLog.LOG.info("pollux: this broker no longer reports a fault of its copy.");
     try {
       Files.deleteIfExists(file);
     } catch (IOException failure) {
-      Installation.LOG.error("pollux: {} cannot be deleted, so the broker reports that fault again if it restarts.", file, failure);
+      BrokerLog.LOG.error("pollux: {} cannot be deleted, so the broker reports that fault again if it restarts.", file, failure);
     }
   }
 }

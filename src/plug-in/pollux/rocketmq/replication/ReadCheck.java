@@ -20,7 +20,7 @@ final class ReadCheck {
   private static final class Unreadable {
     final MasterEpoch epoch;
     final DispatchRequest message;
-    final long sinceMs = MasterEpoch.monotonicMs();
+    final long sinceMs = Clock.monotonicMs();
     boolean isLogged;
 
     Unreadable(MasterEpoch epoch, DispatchRequest message) {
@@ -45,7 +45,7 @@ final class ReadCheck {
   OptionalLong unreadableMs(MasterEpoch epoch) {
     Unreadable known = unreadable;
     if (known == null || known.epoch != epoch) return OptionalLong.empty();
-    long ms = MasterEpoch.monotonicMs() - known.sinceMs;
+    long ms = Clock.monotonicMs() - known.sinceMs;
     return ms < REPORTED_AFTER_MS ? OptionalLong.empty() : OptionalLong.of(ms);
   }
 
@@ -91,7 +91,7 @@ final class ReadCheck {
   private static void log(Unreadable known) {
     known.isLogged = true;
     DispatchRequest message = known.message;
-    Installation.LOG.error("pollux: no consumer can read the confirmed message at offset {} of the log, because {} lacks its entry {}.",
+    BrokerLog.LOG.error("pollux: no consumer can read the confirmed message at offset {} of the log, because {} lacks its entry {}.",
         message.getCommitLogOffset(), ConsumeQueues.queueOf(message), message.getConsumeQueueOffset());
   }
 }

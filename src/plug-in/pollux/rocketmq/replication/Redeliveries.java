@@ -21,9 +21,6 @@ import org.apache.rocketmq.store.hook.PutMessageHook;
  * the store refuses it a few times. Up to 5.3.1, one refusal is enough for a delayed message.
  */
 final class Redeliveries implements PutMessageHook {
-  private static final String REVIVE_THREADS = "PopReviveService_";
-  private static final String TIMER_THREADS = "TimerDequeuePutMessageService";
-  private static final String DELAY_THREADS = "ScheduleMessageTimerThread_";
   private static final String STOPS = "pollux: the broker stops before it could store a redelivery.";
   private static final long POLL_MS = 100;
   /** These refusals depend on the store's state, and not on the message, so the same write can succeed later. */
@@ -59,7 +56,7 @@ final class Redeliveries implements PutMessageHook {
   public PutMessageResult executeBeforePutMessage(MessageExt message) {
     while (!isStopping && isHeld(message)) pause();
     // A stopping broker shuts its store down before its scheduler, so every delayed message would be refused.
-    if (isStopping && (isDelayThread() || isHeld(message))) leaveForNextStart();
+    if (isStopping && (ServiceThreads.isDelayThread() || isHeld(message))) leaveForNextStart();
     return null;
   }
 
@@ -81,7 +78,7 @@ final class Redeliveries implements PutMessageHook {
       gate.leave();
       if (isStopping) leaveForNextStart();
       if (isFirst) {
-        Installation.LOG.warn("pollux: the store has refused a message that is due, with {}. The thread {} repeats the write.",
+        BrokerLog.LOG.warn("pollux: the store has refused a message that is due, with {}. The thread {} repeats the write.",
             result.getPutMessageStatus(), Thread.currentThread().getName());
       }
       pause();
@@ -112,28 +109,18 @@ final class Redeliveries implements PutMessageHook {
 
   /** After an Exception, the scheduler skips its message, and the other two kinds of thread do not. So the scheduler gets an Error. */
   private static void leaveForNextStart() {
-    if (isDelayThread()) throw new Error(STOPS);
+    if (ServiceThreads.isDelayThread()) throw new Error(STOPS);
     throw new IllegalStateException(STOPS);
   }
 
   /** Whether this broker is the master, and the current thread is one that gives refused messages up. */
   private boolean mustStore() {
-    return gate.isOpen() && (isRedelivery() || isDelayThread());
+    return gate.isOpen() && (ServiceThreads.isRedelivery() || ServiceThreads.isDelayThread());
   }
 
   private boolean isHeld(MessageExt message) {
     if (!mustStore()) return false;
     MessageStore store = broker.getMessageStore();
     return !store.getRunningFlags().isWriteable() || store.isOSPageCacheBusy() || diskRoom.wouldLose(message);
-  }
-
-  private static boolean isDelayThread() {
-    return Thread.currentThread().getName().startsWith(DELAY_THREADS);
-  }
-
-  /** Whether the current thread delivers timer messages or POP messages. Unlike delayed messages, those wait for the slaves. */
-  static boolean isRedelivery() {
-    String thread = Thread.currentThread().getName();
-    return thread.startsWith(REVIVE_THREADS) || thread.startsWith(TIMER_THREADS);
   }
 }

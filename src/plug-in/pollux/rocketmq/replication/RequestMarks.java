@@ -1,5 +1,7 @@
 package pollux.rocketmq.replication;
 
+import java.util.Arrays;
+import java.util.List;
 import org.apache.rocketmq.remoting.RPCHook;
 import org.apache.rocketmq.remoting.protocol.RemotingCommand;
 import org.apache.rocketmq.remoting.protocol.RequestCode;
@@ -11,6 +13,9 @@ import org.apache.rocketmq.store.config.MessageStoreConfig;
  * the {@link OffsetFeed}. A heartbeat also carries the {@link StatusReport}.
  */
 final class RequestMarks implements RPCHook {
+  /** The requests with which a slave copies its master's progress. */
+  static final List<Integer> PROGRESS_REQUESTS =
+      Arrays.asList(RequestCode.GET_ALL_DELAY_OFFSET, RequestCode.GET_TIMER_CHECK_POINT, RequestCode.GET_ALL_CONSUMER_OFFSET);
   private static final String MARK = "polluxPlugIn";
 
   private final MessageStoreConfig settings;
@@ -27,7 +32,7 @@ final class RequestMarks implements RPCHook {
 
   @Override
   public void doBeforeRequest(String address, RemotingCommand request) {
-    if (ConfirmedAnswers.PROGRESS_REQUESTS.contains(request.getCode())) request.addExtField(MARK, "true");
+    if (PROGRESS_REQUESTS.contains(request.getCode())) request.addExtField(MARK, "true");
     // An operator can turn allAckInSyncStateSet off in a running broker, and sends then bypass the plug-in.
     if (request.getCode() != RequestCode.BROKER_HEARTBEAT || !settings.isAllAckInSyncStateSet()) return;
     request.addExtField(MARK, "true");

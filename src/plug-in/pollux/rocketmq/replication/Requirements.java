@@ -43,10 +43,10 @@ final class Requirements {
   }
 
   /** Runs before anything else of RocketMQ is used, because an older release may lack it. */
-  static void checkShape() {
+  static void checkShape(Class<?> installer) {
     if (OLDER_RELEASES.matcher(release()).matches()) throw unfitRelease("this jar is made for " + RELEASES_TEXT);
     if (FAULTY_RELEASES.matcher(release()).matches()) throw unfitRelease("a replaced master hangs in this release");
-    Linkage.check();
+    Linkage.check(installer);
     PrivateFields.checkAll();
   }
 

@@ -64,7 +64,7 @@ final class SlaveComparison extends SlaveLoop {
     long connection = client.connectionNumber();
     if (connection >= 0 && store.isUnwritable()) client.disconnect();
     boolean isNew = connection != comparedConnection;
-    boolean isDue = isNew || MasterEpoch.monotonicMs() >= dueAtMs || store.log.end() >= dueAtOffset;
+    boolean isDue = isNew || Clock.monotonicMs() >= dueAtMs || store.log.end() >= dueAtOffset;
     // A verdict lets the slave join, so it waits for those tables too. A successor without them would skip messages.
     if (connection < 0 || !isDue || !hasCopiedTables.getAsBoolean()) {
       pause(POLL_MS);
@@ -73,7 +73,7 @@ final class SlaveComparison extends SlaveLoop {
     dueAtOffset = Long.MAX_VALUE;
     long pauseMs = compare(connection);
     comparedConnection = connection;
-    dueAtMs = MasterEpoch.monotonicMs() + pauseMs;
+    dueAtMs = Clock.monotonicMs() + pauseMs;
   }
 
   /** Returns the pause until the next comparison. */
@@ -107,7 +107,7 @@ final class SlaveComparison extends SlaveLoop {
     long outlinedAt = store.dispatchedUpTo();
     List<QueueOutline> queues = findQueueDifferences(outlinedAt);
     if (!queues.isEmpty() && queues.stream().allMatch(this::lacksOnlyExpiredEntries)) {
-      report(Installation.LOG::info, "takes over the ends of " + queues.size() + " queues whose messages have all expired.");
+      report(BrokerLog.LOG::info, "takes over the ends of " + queues.size() + " queues whose messages have all expired.");
       repair(() -> rebuild(queues, outlinedAt));
       return 0;
     }
@@ -122,7 +122,7 @@ final class SlaveComparison extends SlaveLoop {
     store.queuesEqualUpTo = outlinedAt;
     pauseAfterRepairMs = FIRST_PAUSE_AFTER_REPAIR_MS;
     master.sendVerdict(begun, true);
-    report(Installation.LOG::info, "has the same recent log and the same queues as its master.");
+    report(BrokerLog.LOG::info, "has the same recent log and the same queues as its master.");
     return PERIOD_MS * master.pagesOfQueues();
   }
 
@@ -144,9 +144,9 @@ final class SlaveComparison extends SlaveLoop {
   }
 
   private boolean isDispatcherStoppedAt(long offset) {
-    long deadlineMs = MasterEpoch.monotonicMs() + DISPATCH_WITHIN_MS;
+    long deadlineMs = Clock.monotonicMs() + DISPATCH_WITHIN_MS;
     while (store.awaitsDispatchAt(offset)) {
-      if (isStopped() || MasterEpoch.monotonicMs() >= deadlineMs) return true;
+      if (isStopped() || Clock.monotonicMs() >= deadlineMs) return true;
       pause(DISPATCH_POLL_MS);
     }
     return false;
@@ -185,8 +185,8 @@ final class SlaveComparison extends SlaveLoop {
   /** Does nothing while the fault is newer than {@code waitMs}. The next comparison finds the difference again. */
   private void repairFault(long waitMs, GuardedHAClient.Repair repair) throws Exception {
     OwnFault.Fault known = fault.current();
-    if (known == null || MasterEpoch.monotonicMs() - known.sinceMs < waitMs) return;
-    report(Installation.LOG::warn, "repairs itself, because " + known.detail + ".");
+    if (known == null || Clock.monotonicMs() - known.sinceMs < waitMs) return;
+    report(BrokerLog.LOG::warn, "repairs itself, because " + known.detail + ".");
     repair(repair);
   }
 

@@ -14,7 +14,7 @@ abstract class SlaveLoop {
   private final String threadName;
   private final String task;
   private final long failurePauseMs;
-  private final long startedMs = MasterEpoch.monotonicMs();
+  private final long startedMs = Clock.monotonicMs();
   private volatile boolean isStopped;
   /** The last line in the log about this task, which is not repeated. */
   private String lastReport = "";
@@ -63,8 +63,8 @@ abstract class SlaveLoop {
         step();
       } catch (Throwable failure) {
         // An Error, such as a lack of memory, must not end the thread either.
-        boolean isStarting = MasterEpoch.monotonicMs() - startedMs < STARTING_MS;
-        if (!isStarting) report(Installation.LOG::warn, "cannot " + task + ", and keeps trying: " + failure);
+        boolean isStarting = Clock.monotonicMs() - startedMs < STARTING_MS;
+        if (!isStarting) report(BrokerLog.LOG::warn, "cannot " + task + ", and keeps trying: " + failure);
         pause(isStarting ? STARTING_PAUSE_MS : failurePauseMs);
       }
     }

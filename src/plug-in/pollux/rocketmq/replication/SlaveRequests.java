@@ -63,7 +63,7 @@ final class SlaveRequests {
     try {
       task.run();
     } catch (Throwable failure) {
-      Installation.LOG.error("pollux: a task of the thread {} has failed.", Thread.currentThread().getName(), failure);
+      BrokerLog.LOG.error("pollux: a task of the thread {} has failed.", Thread.currentThread().getName(), failure);
     }
   }
 }

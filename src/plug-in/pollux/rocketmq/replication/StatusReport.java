@@ -12,14 +12,14 @@ final class StatusReport {
   private static final String REVISION = "2";
   private static final String DISK_FULL = "diskFull";
 
-  private final ConsentHAService replication;
+  private final Role role;
   private final BrokerStore store;
   private final OwnFault fault;
   private final ReadCheck readCheck;
   private final String untestedRelease = Requirements.isTestedRelease() ? null : Requirements.release();
 
-  StatusReport(ConsentHAService replication, BrokerStore store, OwnFault fault, ReadCheck readCheck) {
-    this.replication = replication;
+  StatusReport(Role role, BrokerStore store, OwnFault fault, ReadCheck readCheck) {
+    this.role = role;
     this.store = store;
     this.fault = fault;
     this.readCheck = readCheck;
@@ -39,13 +39,13 @@ final class StatusReport {
     if (untestedRelease != null) heartbeat.addExtField("polluxUntestedRelease", untestedRelease);
     addFault(heartbeat);
     correctOffsets(heartbeat);
-    Following following = replication.following();
+    Following following = role.following();
     if (following != null) following.offsets.ageMs().ifPresent(ms -> heartbeat.addExtField("polluxOffsetsAgeMs", String.valueOf(ms)));
-    readCheck.unreadableMs(replication.masterEpoch()).ifPresent(ms -> heartbeat.addExtField("polluxUnreadableMs", String.valueOf(ms)));
+    readCheck.unreadableMs(role.masterEpoch()).ifPresent(ms -> heartbeat.addExtField("polluxUnreadableMs", String.valueOf(ms)));
   }
 
   private void correctOffsets(RemotingCommand heartbeat) {
-    MasterEpoch epoch = replication.masterEpoch();
+    MasterEpoch epoch = role.masterEpoch();
     if (epoch == null || !(heartbeat.readCustomHeader() instanceof BrokerHeartbeatRequestHeader)) return;
     BrokerHeartbeatRequestHeader header = (BrokerHeartbeatRequestHeader) heartbeat.readCustomHeader();
     if (header.getConfirmOffset() == null) return;
@@ -58,8 +58,8 @@ final class StatusReport {
 
   private void addFault(RemotingCommand command) {
     OwnFault.Fault known = fault.current();
-    MasterEpoch epoch = replication.masterEpoch();
-    Following following = replication.following();
+    MasterEpoch epoch = role.masterEpoch();
+    Following following = role.following();
     if (epoch != null && epoch.writeCheck.findsHole()) {
       addFault(command, DISK_FULL, "a write to its log has failed, probably because its disk is full");
     } else if (following != null && store.isUnwritable()) {

@@ -39,13 +39,13 @@ final class TopicDeletion implements Processors.Interceptor, PutMessageHook {
   /** The store refuses messages for these topics, because they would follow the tombstone, and yet be deleted at the master. */
   private final Set<String> beingDeleted = ConcurrentHashMap.newKeySet();
   private final BrokerController broker;
-  private final ConsentHAService replication;
+  private final Mastership mastership;
   private final OffsetFeed offsets;
   private final BrokerStore store;
 
-  TopicDeletion(BrokerController broker, ConsentHAService replication, OffsetFeed offsets, BrokerStore store) {
+  TopicDeletion(BrokerController broker, Mastership mastership, OffsetFeed offsets, BrokerStore store) {
     this.broker = broker;
-    this.replication = replication;
+    this.mastership = mastership;
     this.offsets = offsets;
     this.store = store;
   }
@@ -73,7 +73,7 @@ final class TopicDeletion implements Processors.Interceptor, PutMessageHook {
   @Override
   public synchronized RemotingCommand intercept(ChannelHandlerContext connection, RemotingCommand request, Processors.Stock stock)
       throws Exception {
-    MasterEpoch epoch = replication.masterEpoch();
+    MasterEpoch epoch = mastership.masterEpoch();
     List<String> topics = topicsOf(request);
     if (epoch == null || topics.isEmpty() || !topics.stream().allMatch(TopicDeletion::isDeletable)) {
       return stock.processor.processRequest(connection, request);

@@ -1,6 +1,5 @@
 package pollux.rocketmq.replication;
 
-import org.apache.rocketmq.broker.transaction.TransactionalMessageCheckService;
 import org.apache.rocketmq.common.message.MessageExt;
 import org.apache.rocketmq.store.PutMessageResult;
 import org.apache.rocketmq.store.hook.PutMessageHook;
@@ -12,8 +11,6 @@ import org.apache.rocketmq.store.hook.PutMessageHook;
  * only after the check has ended.
  */
 final class TransactionCheckAbort implements PutMessageHook {
-  private static final String CHECK_THREAD = TransactionalMessageCheckService.class.getSimpleName();
-
   /** This is an Error, because the check retries after an Exception. It catches and logs an Error, and then returns. */
   private static final class SteppedDown extends Error {
     SteppedDown() {
@@ -34,11 +31,7 @@ final class TransactionCheckAbort implements PutMessageHook {
 
   @Override
   public PutMessageResult executeBeforePutMessage(MessageExt message) {
-    if (!gate.isOpen() && isCheckThread()) throw new SteppedDown();
+    if (!gate.isOpen() && ServiceThreads.isCheckThread()) throw new SteppedDown();
     return null;
-  }
-
-  static boolean isCheckThread() {
-    return Thread.currentThread().getName().equals(CHECK_THREAD);
   }
 }

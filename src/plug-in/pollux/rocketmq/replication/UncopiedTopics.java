@@ -69,11 +69,11 @@ final class UncopiedTopics {
     settings.setAttributes(new HashMap<>());
     try {
       topics.updateTopicConfig(settings);
-      Installation.LOG.warn("pollux: topic {} got messages before this broker had copied its settings. It now has {} read queues. "
+      BrokerLog.LOG.warn("pollux: topic {} got messages before this broker had copied its settings. It now has {} read queues. "
           + "Repeat the command that created or resized it.", topic, queueCount);
     } catch (RuntimeException failure) {
       // One topic must not keep the set from getting a master.
-      Installation.LOG.error("pollux: topic {} has messages, but could not be given settings. Create it again.", topic, failure);
+      BrokerLog.LOG.error("pollux: topic {} has messages, but could not be given settings. Create it again.", topic, failure);
     }
   }
 }

@@ -121,9 +121,9 @@ public final class Checks {
     gate.open();
     expect(null, gate.executeBeforePutMessage(new MessageExt()));
     // The admitted send never leaves, so closing takes the whole timeout.
-    long beganMs = MasterEpoch.monotonicMs();
+    long beganMs = Clock.monotonicMs();
     gate.close();
-    expect(true, MasterEpoch.monotonicMs() - beganMs >= 500);
+    expect(true, Clock.monotonicMs() - beganMs >= 500);
     expect(PutMessageStatus.SERVICE_NOT_AVAILABLE, gate.executeBeforePutMessage(new MessageExt()).getPutMessageStatus());
   }
 
