@@ -7,10 +7,10 @@ import org.apache.rocketmq.store.CommitLogDispatcher;
 import org.apache.rocketmq.store.MessageStore;
 import org.apache.rocketmq.store.plugin.AbstractPluginMessageStore;
 import org.apache.rocketmq.store.plugin.MessageStorePluginContext;
-import pollux.rocketmq.replication.Installation;
+import pollux.rocketmq.install.Installation;
 
 /**
- * The class that {@code messageStorePlugIn} names. It installs the package {@code replication} in the broker, and then
+ * The class that {@code messageStorePlugIn} names. It installs the plug-in in the broker, and then
  * takes itself out of the message store's call path.
  *
  * <p>A store plug-in usually stays as a wrapper around the store. But the broker tests the store's class in several

@@ -4,11 +4,9 @@ import java.util.Collections;
 import java.util.LinkedHashMap;
 import java.util.Map;
 import java.util.function.Consumer;
-import org.apache.rocketmq.common.constant.LoggerName;
-import org.apache.rocketmq.logging.org.slf4j.Logger;
-import org.apache.rocketmq.logging.org.slf4j.LoggerFactory;
 import org.apache.rocketmq.store.CommitLogDispatcher;
 import org.apache.rocketmq.store.DispatchRequest;
+import pollux.rocketmq.support.BrokerLog;
 
 /**
  * Clears the consume queues of a deleted topic, at the place in the log where the master deleted it. A broker that kept
@@ -17,7 +15,6 @@ import org.apache.rocketmq.store.DispatchRequest;
  * <p>It runs before RocketMQ's own dispatchers, on every broker, and also while a broker replays its log after a crash.
  */
 public final class DeletedTopics implements CommitLogDispatcher {
-  private static final Logger LOG = LoggerFactory.getLogger(LoggerName.BROKER_LOGGER_NAME);
   private static final int MAX_REMEMBERED = 10_000;
   /** The dispatcher waits at most this long for entries that are still on their way into RocksDB. */
   private static final long QUEUED_WITHIN_MS = 200;
@@ -73,7 +70,7 @@ public final class DeletedTopics implements CommitLogDispatcher {
       else if (message.getConsumeQueueOffset() == 0 && ConsumeQueues.isQueued(message)) clearQueueThatBeginsAgain(message);
     } catch (RuntimeException failure) {
       // An exception would stop the dispatcher at this message for good. The next comparison finds the stale queue.
-      LOG.error("pollux: the consume queues of a deleted topic could not be cleared.", failure);
+      BrokerLog.LOG.error("pollux: the consume queues of a deleted topic could not be cleared.", failure);
     }
   }
 
@@ -101,7 +98,7 @@ public final class DeletedTopics implements CommitLogDispatcher {
     long end = entries.endIndex();
     if (end == 0 || entries.logOffsetAt(end - 1) >= message.getCommitLogOffset()) return false;
     queues.clear(name);
-    LOG.info("pollux: {} was deleted before offset {} of the log, so its {} entries are cleared.", name, message.getCommitLogOffset(), end);
+    BrokerLog.LOG.info("pollux: {} was deleted before offset {} of the log, so its {} entries are cleared.", name, message.getCommitLogOffset(), end);
     return true;
   }
 }

@@ -1,0 +1,89 @@
+package pollux.rocketmq.membership;
+
+import io.netty.channel.ChannelHandlerContext;
+import java.net.InetAddress;
+import java.net.InetSocketAddress;
+import java.util.Collections;
+import java.util.List;
+import java.util.Map;
+import java.util.Set;
+import java.util.concurrent.CopyOnWriteArrayList;
+import java.util.stream.Stream;
+import pollux.rocketmq.membership.Membership.Fitness;
+
+/** A master's replication connections, and what the nodes have said about its slaves. */
+public final class SlaveConnections {
+  /** Oldest first. Unlike RocketMQ's list, this one can be read without a lock. */
+  private final List<SlaveConnection> connections = new CopyOnWriteArrayList<>();
+  /** The brokers whose heartbeats show the plug-in, of any release. */
+  private volatile Set<Long> brokersWithPlugIn = Collections.emptySet();
+  /** The hosts under which the brokers have registered, by id. */
+  private volatile Map<Long, String> registeredHosts = Collections.emptyMap();
+
+  public void add(SlaveConnection connection) {
+    connections.add(connection);
+  }
+
+  public void remove(SlaveConnection connection) {
+    connections.remove(connection);
+  }
+
+  public void clear() {
+    connections.clear();
+  }
+
+  public void learn(Set<Long> withPlugIn, Map<Long, String> hosts) {
+    brokersWithPlugIn = withPlugIn;
+    registeredHosts = hosts;
+  }
+
+  /** A slave that has reconnected can leave a half-open connection behind. Null if the slave has no connection. */
+  public SlaveConnection newestOf(long slaveId) {
+    SlaveConnection newest = null;
+    for (SlaveConnection connection : connections) {
+      if (connection.getSlaveId() == slaveId) newest = connection;
+    }
+    return newest;
+  }
+
+  /** The connections of the other slaves whose copies have been found equal. */
+  public Stream<SlaveConnection> witnessesBeside(SlaveConnection connection) {
+    return connections.stream().filter(other -> other.getSlaveId() != connection.getSlaveId() && other.wasEqual);
+  }
+
+  /** A slave's requests for offsets show that it has the plug-in, and so must not join before a comparison. */
+  public void notePlugIn(long slaveId) {
+    SlaveConnection connection = newestOf(slaveId);
+    if (connection != null) connection.fitness.compareAndSet(null, Fitness.UNPROVEN);
+  }
+
+  /** Keeps the slave out of the sync state set for as long as its connection lasts. Returns whether that is new. */
+  public boolean keepOut(long slaveId) {
+    SlaveConnection connection = newestOf(slaveId);
+    return connection != null && connection.fitness.getAndSet(Fitness.DIFFERS) != Fitness.DIFFERS;
+  }
+
+  /** False for a slave without a connection, because the master cannot tell. */
+  public boolean isConnectedWithoutPlugIn(long slaveId) {
+    SlaveConnection connection = newestOf(slaveId);
+    return connection != null && connection.fitness.get() == null && !brokersWithPlugIn.contains(slaveId);
+  }
+
+  /** A slave without the plug-in cannot be compared, and has to join while the plug-in is being installed or removed. */
+  public Fitness fitnessOf(SlaveConnection connection) {
+    Fitness compared = connection.fitness.get();
+    if (compared != null) return compared;
+    return brokersWithPlugIn.contains(connection.getSlaveId()) ? Fitness.UNPROVEN : Fitness.FIT;
+  }
+
+  /**
+   * Whether a request that names this slave comes from the slave's host. The broker's ACL lets every client send such a
+   * request. A broker with a second network replicates from another address than the one that it has registered.
+   */
+  public boolean isFromSlave(ChannelHandlerContext request, long slaveId) {
+    if (slaveId < 0) return false;
+    InetAddress host = ((InetSocketAddress) request.channel().remoteAddress()).getAddress();
+    SlaveConnection connection = newestOf(slaveId);
+    return (connection != null && connection.host.equals(host)) || host.getHostAddress().equals(registeredHosts.get(slaveId));
+  }
+}

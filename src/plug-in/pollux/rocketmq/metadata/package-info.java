@@ -1,0 +1,2 @@
+/** Replicates topics, consumer groups and their request modes. */
+package pollux.rocketmq.metadata;

@@ -1,0 +1,37 @@
+package pollux.rocketmq.peers;
+
+import org.apache.rocketmq.broker.BrokerController;
+import org.apache.rocketmq.remoting.protocol.RemotingCommand;
+import org.apache.rocketmq.remoting.protocol.RequestCode;
+import org.apache.rocketmq.remoting.protocol.ResponseCode;
+
+/**
+ * Sends a slave's requests to the plug-in of its master. Each is RocketMQ's own request for all consumer offsets with
+ * further fields, so the master's ACL applies to it as usual, and needs no further right.
+ */
+public final class MasterClient {
+  static final String SLAVE_ID = "polluxSlaveId";
+
+  public final String address;
+  private final BrokerController broker;
+  private final long slaveId;
+
+  public MasterClient(BrokerController broker, String address, long slaveId) {
+    this.broker = broker;
+    this.address = address;
+    this.slaveId = slaveId;
+  }
+
+  public RemotingCommand newRequest() {
+    RemotingCommand request = RemotingCommand.createRequestCommand(RequestCode.GET_ALL_CONSUMER_OFFSET, null);
+    request.addExtField(SLAVE_ID, String.valueOf(slaveId));
+    return request;
+  }
+
+  /** Throws if the master refuses. */
+  public RemotingCommand send(RemotingCommand request, long timeoutMs) throws Exception {
+    RemotingCommand answer = broker.getBrokerOuterAPI().getRemotingClient().invokeSync(address, request, timeoutMs);
+    if (answer.getCode() != ResponseCode.SUCCESS) throw new IllegalStateException(answer.getRemark());
+    return answer;
+  }
+}

@@ -1,0 +1,2 @@
+/** Replicates consumer offsets, and how far the broker's own services have come. */
+package pollux.rocketmq.progress;

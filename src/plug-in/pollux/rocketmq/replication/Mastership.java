@@ -1,7 +1,0 @@
-package pollux.rocketmq.replication;
-
-/** Tells whether this broker is the master. The answer can change at any time, so a caller reads it once for each decision. */
-interface Mastership {
-  /** Null while this broker is not the master. */
-  MasterEpoch masterEpoch();
-}

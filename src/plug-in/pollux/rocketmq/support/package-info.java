@@ -1,0 +1,2 @@
+/** The logger, the clock and one annotation, which every other package may use. */
+package pollux.rocketmq.support;

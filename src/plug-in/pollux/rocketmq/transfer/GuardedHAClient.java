@@ -1,0 +1,135 @@
+package pollux.rocketmq.transfer;
+
+import java.io.IOException;
+import java.io.UncheckedIOException;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.atomic.AtomicReference;
+import org.apache.rocketmq.store.ha.HAConnectionState;
+import org.apache.rocketmq.store.ha.autoswitch.AutoSwitchHAClient;
+import org.apache.rocketmq.store.ha.autoswitch.AutoSwitchHAService;
+import org.apache.rocketmq.store.ha.autoswitch.EpochFileCache;
+import pollux.rocketmq.store.BrokerStore;
+import pollux.rocketmq.support.Clock;
+import pollux.rocketmq.support.OwnMethod;
+
+/**
+ * RocketMQ's replication client, which also erases what it truncates, stays disconnected while the disk is full, and
+ * repairs the store between two connections. Only its thread changes a slave's log, and a change of role waits for that thread.
+ */
+public final class GuardedHAClient extends AutoSwitchHAClient {
+  /** A connection that ends within this time after its handshake is opened again after the short pause, and not after 5 s. */
+  private static final long YOUNG_CONNECTION_MS = 2_000;
+  private static final long SHORT_PAUSE_MS = 100;
+
+  public interface Repair {
+    void run() throws Exception;
+  }
+
+  private final BrokerStore store;
+  private final EpochFileCache epochFile;
+  private final AtomicReference<Runnable> dueRepair = new AtomicReference<>();
+  private long logEndBeforeHandshake;
+  private volatile long handshakes;
+  private long youngUntilMs = Long.MIN_VALUE;
+
+  public GuardedHAClient(AutoSwitchHAService service, EpochFileCache epochFile, Long brokerId, BrokerStore store) throws IOException {
+    super(service, service.getDefaultMessageStore(), epochFile, brokerId);
+    this.store = store;
+    this.epochFile = epochFile;
+  }
+
+  /** Tells one connection from the next. It is negative while the slave does not replicate. */
+  @OwnMethod
+  public long connectionNumber() {
+    return getCurrentState() == HAConnectionState.TRANSFER ? handshakes : -1;
+  }
+
+  /**
+   * Asks the client's thread to close its connection. A handshake that ends at this moment can undo the request, so the
+   * caller repeats it.
+   */
+  @OwnMethod
+  public void disconnect() {
+    if (getCurrentState() == HAConnectionState.TRANSFER) changeCurrentState(HAConnectionState.READY);
+    wakeup();
+  }
+
+  /** The repair runs before the next connection, in place of any repair that has not begun. */
+  @OwnMethod
+  public CompletableFuture<Void> schedule(Repair repair) {
+    CompletableFuture<Void> done = new CompletableFuture<>();
+    dueRepair.set(() -> {
+      try {
+        repair.run();
+        done.complete(null);
+      } catch (Throwable failure) {
+        done.completeExceptionally(failure);
+      }
+    });
+    return done;
+  }
+
+  /** For a repair. */
+  @OwnMethod
+  public void truncate(long recordStart) throws IOException {
+    store.tail.truncate(recordStart);
+    epochFile.truncateSuffixByOffset(recordStart);
+  }
+
+  @Override
+  public boolean connectMaster() throws IOException {
+    closeMaster();
+    finishTruncation();
+    // Up to 5.3.1, a slave confirms messages whose write has failed.
+    if (store.isUnwritable()) return false;
+    Runnable repair = dueRepair.getAndSet(null);
+    if (repair != null) repair.run();
+    store.tail.removeInvalidTail();
+    epochFile.truncateSuffixByOffset(store.log.end());
+    logEndBeforeHandshake = store.log.end();
+    return !isStopped() && super.connectMaster();
+  }
+
+  /**
+   * RocketMQ repeats its handshake if the master's answer arrives in two packets, and then closes the connection because of
+   * the second answer. A master that needs this slave takes no writes in the meantime.
+   */
+  @Override
+  public void closeMasterAndWait() {
+    if (Clock.monotonicMs() >= youngUntilMs) {
+      super.closeMasterAndWait();
+      return;
+    }
+    closeMaster();
+    waitForRunning(SHORT_PAUSE_MS);
+  }
+
+  /** A stopping client can miss its wake-up, and the broker's promotion would wait 5 s for it. */
+  @Override
+  protected void waitForRunning(long ms) {
+    if (!isStopped()) super.waitForRunning(ms);
+  }
+
+  /** The handshake changes to TRANSFER after it has truncated the log, and before it reports the log's end. */
+  @Override
+  public void changeCurrentState(HAConnectionState state) {
+    if (state == HAConnectionState.TRANSFER) {
+      try {
+        finishTruncation();
+      } catch (IOException failure) {
+        throw new UncheckedIOException(failure);
+      }
+      handshakes++;
+      youngUntilMs = Clock.monotonicMs() + YOUNG_CONNECTION_MS;
+    }
+    super.changeCurrentState(state);
+  }
+
+  /** A handshake can fail after it has truncated the log, so this also runs before the next connection, and before a promotion. */
+  @OwnMethod
+  public void finishTruncation() throws IOException {
+    store.tail.resumeDispatcher();
+    store.tail.eraseUpTo(logEndBeforeHandshake);
+    logEndBeforeHandshake = 0;
+  }
+}
