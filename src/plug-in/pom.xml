@@ -13,6 +13,8 @@
   <description>Makes a RocketMQ broker fail over without loss, and refuse the sends beyond a topic's rate limit.</description>
   <properties>
     <jars>${project.basedir}/../../dist/java</jars>
+    <!-- The profile "tests" turns them on. -->
+    <maven.test.skip>true</maven.test.skip>
   </properties>
   <dependencies>
     <dependency>
@@ -24,6 +26,7 @@
   </dependencies>
   <build>
     <sourceDirectory>..</sourceDirectory>
+    <testSourceDirectory>../../test/plug-in</testSourceDirectory>
     <plugins>
       <plugin>
         <artifactId>maven-compiler-plugin</artifactId>
@@ -42,4 +45,66 @@
       </resource>
     </resources>
   </build>
+  <profiles>
+    <!-- The npm package has no tests, and they are written for Java 17. Without this profile, Maven does not even fetch JUnit. -->
+    <profile>
+      <id>tests</id>
+      <activation>
+        <jdk>[17,)</jdk>
+        <file>
+          <exists>${basedir}/../../test/plug-in</exists>
+        </file>
+        <property>
+          <name>!maven.test.skip</name>
+        </property>
+      </activation>
+      <properties>
+        <maven.test.skip>false</maven.test.skip>
+        <maven.compiler.testRelease>17</maven.compiler.testRelease>
+      </properties>
+      <dependencies>
+        <dependency>
+          <groupId>org.junit.jupiter</groupId>
+          <artifactId>junit-jupiter</artifactId>
+          <version>5.14.4</version>
+          <scope>test</scope>
+        </dependency>
+      </dependencies>
+      <build>
+        <plugins>
+          <plugin>
+            <artifactId>maven-surefire-plugin</artifactId>
+            <version>3.5.6</version>
+            <configuration>
+              <workingDirectory>${project.build.directory}</workingDirectory>
+              <redirectTestOutputToFile>true</redirectTestOutputToFile>
+              <!-- RocketMQ writes its logs below the user's home. -->
+              <systemPropertyVariables>
+                <user.home>${project.build.directory}</user.home>
+              </systemPropertyVariables>
+            </configuration>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+    <!-- Runs the compiled tests with the jars of another release of RocketMQ. The property lists them, with commas between. -->
+    <profile>
+      <id>other-release</id>
+      <activation>
+        <property>
+          <name>maven.test.additionalClasspath</name>
+        </property>
+      </activation>
+      <build>
+        <plugins>
+          <plugin>
+            <artifactId>maven-surefire-plugin</artifactId>
+            <configuration>
+              <classpathDependencyScopeExclude>compile</classpathDependencyScopeExclude>
+            </configuration>
+          </plugin>
+        </plugins>
+      </build>
+    </profile>
+  </profiles>
 </project>

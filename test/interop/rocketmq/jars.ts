@@ -107,7 +107,7 @@ export async function resolveBroker(version: string): Promise<string> {
   return name;
 }
 
-/** By Maven, as a user builds it. */
+/** By Maven, as a user builds it. `plug-in/classes.real.test.ts` runs the JUnit tests. */
 async function buildLibrary(): Promise<void> {
   const files = [LIBRARY_SOURCE, PLUG_IN_SOURCE]
     .flatMap((folder) =>
@@ -119,7 +119,7 @@ async function buildLibrary(): Promise<void> {
     digest(files.map((file) => readFileSync(file, 'utf8'))),
     () => existsSync(LIBRARY),
     () =>
-      run('mvn', ['-q', '-B', '-f', join(LIBRARY_SOURCE, 'pom.xml'), 'package'], {
+      run('mvn', ['-q', '-B', '-f', join(LIBRARY_SOURCE, 'pom.xml'), '-Dmaven.test.skip', 'package'], {
         timeout: RESOLVE_TIMEOUT_MS,
       }),
   );

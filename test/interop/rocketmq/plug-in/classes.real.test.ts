@@ -1,143 +1,164 @@
-/** The classes of the brokers' plug-in, without a broker. Planted bugs show that the checks in `java/` can fail. */
+/** Has Maven run the JUnit tests of the brokers' plug-in, in `test/plug-in`. Planted bugs show that those tests can fail. */
 import assert from 'node:assert/strict';
 import { execFile } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
-import { describe, type TestContext, test } from 'node:test';
-import { promisify } from 'node:util';
+import { after, before, describe, test } from 'node:test';
 import { long } from '../../../support/long.ts';
 import { repositoryRoot } from '../../../support/repository.ts';
 import { fetchedJars, NEEDS_JAVA } from '../../java-suite.ts';
-import { BROKER_HOOK, VERSIONS } from '../jars.ts';
+import { VERSIONS } from '../jars.ts';
 
-const run = promisify(execFile);
-const CHECK_SOURCES = join(repositoryRoot, 'test/interop/rocketmq/plug-in/java');
-const PLUG_IN_SOURCES = join(repositoryRoot, 'src/plug-in/pollux/rocketmq');
+const MAVEN_TIMEOUT_MS = 300_000;
+const JAVA_FOLDERS = ['src/plug-in', 'src/sdk/java', 'test/plug-in'];
+const ALL_PASSED = /Tests run: [1-9]\d*, Failures: 0, Errors: 0, Skipped: 0$/m;
+/** Surefire counts a failed assertion as a failure, and any other exception as an error. */
+const ASSERTION_FAILED = /Tests run: \d+, Failures: [1-9]/;
 
-const CHECKS = {
-  membership: {
-    file: 'replication/Membership.java',
-    what: 'every committed member has every confirmed message',
-  },
-  probation: {
-    file: 'replication/Probation.java',
-    what: 'a slow slave joins again only after it has kept up',
-  },
-  epochs: {
-    file: 'replication/CompleteEpochFile.java',
-    what: 'an epoch without messages does not defeat truncation',
-  },
-  sends: { file: 'replication/WaitingSends.java', what: 'only a confirmed send gets SEND_OK' },
-  gate: {
-    file: 'replication/WriteGate.java',
-    what: 'a master steps down only after the sends that it has admitted',
-  },
-  offsets: {
-    file: 'replication/OffsetJournal.java',
-    what: 'every member has the offsets of a confirmed change',
-  },
-  progress: {
-    file: 'replication/OffsetCopier.java',
-    what: 'a slave trusts no offset that its master lacks',
-  },
-  queues: { file: 'store/QueueOutline.java', what: 'a stale queue differs, and an expired one does not' },
-  checkpoints: {
-    file: 'replication/CheckpointKeys.java',
-    what: 'two POP fetches never share a key, and an acknowledgement keeps the key of its fetch',
-  },
-  fault: { file: 'replication/OwnFault.java', what: 'a broker still reports its fault after a restart' },
-} as const;
-
-type SourceBug = { readonly check: keyof typeof CHECKS; readonly from: string; readonly to: string };
+/** `file` is a class below `pollux/rocketmq`. The test class of the same name has to catch the bug. */
+type SourceBug = { readonly file: string; readonly from: string; readonly to: string };
 
 const BUGS: Readonly<Record<string, SourceBug>> = {
   'a failed member is dropped without consent': {
-    check: 'membership',
+    file: 'membership/Membership',
     from: 'ids.add(id);',
     to: 'ids.add(id); else if (slave.hasFailed) ids.remove(id);',
   },
-  'an unanswered proposal is forgotten': { check: 'membership', from: ' || slave.isProposed', to: '' },
+  'an unanswered proposal is forgotten': {
+    file: 'membership/Membership',
+    from: ' || slave.isProposed',
+    to: '',
+  },
   'a slave is proposed before it has caught up': {
-    check: 'membership',
+    file: 'membership/Membership',
     from: ' && slave.ackOffset >= confirmOffset',
     to: '',
   },
-  'a proposal is never withdrawn': { check: 'membership', from: 'return drops || ', to: 'return ' },
+  'a proposal is never withdrawn': { file: 'membership/Membership', from: 'return drops || ', to: 'return ' },
   'a slave has to reach the end of a growing log': {
-    check: 'membership',
+    file: 'membership/Membership',
     from: 'JOINING_LAG_MS = 500',
     to: 'JOINING_LAG_MS = -1',
   },
   "RocketMQ's own rule appends epochs": {
-    check: 'epochs',
+    file: 'transfer/CompleteEpochFile',
     from: 'initCacheFromEntries(kept);',
     to: 'super.appendEntry(added);',
   },
-  'a probation ends although the slave lags': { check: 'probation', from: '!isOver(nowMs)', to: 'false' },
-  'a send outlives its epoch': { check: 'sends', from: 'hasEnded || ', to: '' },
-  'the gate does not wait': { check: 'gate', from: '!admitted.isEmpty() &&', to: 'isOpen &&' },
+  'a probation ends although the slave lags': {
+    file: 'membership/Probation',
+    from: '!isOver(nowMs)',
+    to: 'false',
+  },
+  'a send outlives its epoch': { file: 'membership/WaitingSends', from: 'hasEnded || ', to: '' },
+  'the gate does not wait': { file: 'sends/WriteGate', from: '!admitted.isEmpty() &&', to: 'isOpen &&' },
   'only rising offsets are copied': {
-    check: 'offsets',
+    file: 'progress/OffsetJournal',
     from: 'entry.offset != current',
     to: 'entry.offset < current',
   },
-  'the cursor of another epoch counts': { check: 'offsets', from: 'UUID.randomUUID() + ', to: '' },
-  'one slave confirms for all': { check: 'offsets', from: 'Math::min', to: 'Math::max' },
-  'a cursor from the future counts': { check: 'offsets', from: ' && change <= lastChange', to: '' },
-  'a removal is not passed on': { check: 'offsets', from: ' && !withRemovals', to: '' },
-  'a slave joins without a comparison': { check: 'membership', from: ' && fitness == Fitness.FIT', to: '' },
-  'a differing slave stays': { check: 'membership', from: 'isClose && !mustLeave', to: 'isClose' },
-  'an epoch without messages is truncated': { check: 'epochs', from: 'offset + 1', to: 'offset' },
+  'the cursor of another epoch counts': {
+    file: 'progress/OffsetJournal',
+    from: 'UUID.randomUUID() + ',
+    to: '',
+  },
+  'one slave confirms for all': { file: 'progress/OffsetJournal', from: 'Math::min', to: 'Math::max' },
+  'a cursor from the future counts': {
+    file: 'progress/OffsetJournal',
+    from: ' && change <= lastChange',
+    to: '',
+  },
+  'a removal is not passed on': { file: 'progress/OffsetJournal', from: ' && !withRemovals', to: '' },
+  'a slave joins without a comparison': {
+    file: 'membership/Membership',
+    from: ' && fitness == Fitness.FIT',
+    to: '',
+  },
+  'a differing slave stays': { file: 'membership/Membership', from: 'isClose && !mustLeave', to: 'isClose' },
+  'an epoch without messages is truncated': {
+    file: 'transfer/CompleteEpochFile',
+    from: 'offset + 1',
+    to: 'offset',
+  },
   'an expired file loses its epoch before it is deleted': {
-    check: 'epochs',
+    file: 'transfer/CompleteEpochFile',
     from: 'Math.min(offset, startOnDisk.getAsLong() - 1)',
     to: 'offset',
   },
-  'queues with equal ends are equal': { check: 'queues', from: 'one == other || ', to: 'true || ' },
-  'a queue may lack its first entries': { check: 'queues', from: '!lacksEarlierEntry', to: 'true' },
+  'queues with equal ends are equal': {
+    file: 'store/QueueOutline',
+    from: 'one == other || ',
+    to: 'true || ',
+  },
+  'a queue may lack its first entries': {
+    file: 'store/QueueOutline',
+    from: '!lacksEarlierEntry',
+    to: 'true',
+  },
   'a fetch is known by the same ambiguous key': {
-    check: 'checkpoints',
+    file: 'redelivery/CheckpointKeys',
     from: 'String.join(" ", parts)',
     to: 'String.join("", parts)',
   },
-  'a restart clears a fault': { check: 'fault', from: '!Files.exists(file)', to: 'file != null' },
+  'a restart clears a fault': {
+    file: 'comparison/OwnFault',
+    from: '!Files.exists(file)',
+    to: 'file != null',
+  },
   "a deleted topic's offset is trusted": {
-    check: 'progress',
+    file: 'progress/OffsetCopier',
     from: '? offset : 0L',
     to: '? offset : offset',
   },
   "an application's offsets are dropped too": {
-    check: 'progress',
+    file: 'progress/OffsetCopier',
     from: ' + MixAll.CID_RMQ_SYS_PREFIX',
     to: '',
   },
 };
 
-/** Runs one check against the built jar, and returns what it printed. A class with a bug hides that of the jar. */
-async function runCheck(t: TestContext, check: string, bug?: SourceBug): Promise<string> {
-  const folder = mkdtempSync(join(tmpdir(), 'pollux-plug-in-'));
-  t.after(() => rmSync(folder, { recursive: true, force: true }));
-  const sources = readdirSync(CHECK_SOURCES).map((name) => join(CHECK_SOURCES, name));
-  if (bug !== undefined) {
-    const { file } = CHECKS[bug.check];
-    const source = readFileSync(join(PLUG_IN_SOURCES, file), 'utf8');
-    assert.ok(source.includes(bug.from), `${file} no longer contains ${bug.from}`);
-    writeFileSync(join(folder, basename(file)), source.replace(bug.from, bug.to));
-    sources.push(join(folder, basename(file)));
-  }
-  const classPath = [folder, BROKER_HOOK, (await fetchedJars()).classPath(VERSIONS.newest)].join(':');
-  await run('javac', ['-proc:none', '-d', folder, '-cp', classPath, ...sources]);
-  const main = 'pollux.rocketmq.replication.Checks';
-  return (await run('java', [`-Duser.home=${folder}`, '-cp', classPath, main, check, folder])).stdout;
+/** Runs `mvn test` in a copy of the repository's Java. Maven compiles only the files that have changed since its last run there. */
+function mavenTest(copy: string, ...options: string[]): Promise<{ hasPassed: boolean; output: string }> {
+  const words = ['-B', '-Dmaven.compiler.useIncrementalCompilation=false', ...options, 'test'];
+  return new Promise((resolve) => {
+    execFile('mvn', words, { cwd: join(copy, 'src/plug-in'), timeout: MAVEN_TIMEOUT_MS }, (failure, output) =>
+      resolve({ hasPassed: failure === null, output }),
+    );
+  });
 }
 
 describe("the plug-in's classes", NEEDS_JAVA, () => {
-  for (const [check, { what }] of Object.entries(CHECKS))
-    test(what, async (t) => assert.match(await runCheck(t, check), /^passed$/m));
+  // The copy takes the planted bugs, and keeps Maven away from the jars that other tests use.
+  let copy: string;
+  before(() => {
+    copy = mkdtempSync(join(tmpdir(), 'pollux-plug-in-'));
+    for (const folder of JAVA_FOLDERS)
+      cpSync(join(repositoryRoot, folder), join(copy, folder), { recursive: true });
+  });
+  after(() => rmSync(copy, { recursive: true, force: true }));
 
-  for (const [name, bug] of Object.entries(BUGS))
-    test(`planted: ${name}`, long('rocketmq'), (t) =>
-      assert.rejects(runCheck(t, bug.check, bug), /java\.lang\.AssertionError/),
-    );
+  async function expectAllToPass(...options: string[]): Promise<void> {
+    const { hasPassed, output } = await mavenTest(copy, ...options);
+    assert.ok(hasPassed, output);
+    assert.match(output, ALL_PASSED);
+  }
+
+  test('the JUnit tests pass with the oldest release', () => expectAllToPass());
+
+  test('the JUnit tests pass with the newest release', async () => {
+    const jars = (await fetchedJars()).classPath(VERSIONS.newest).replaceAll(':', ',');
+    await expectAllToPass(`-Dmaven.test.additionalClasspath=${jars}`);
+  });
+
+  for (const [name, { file, from, to }] of Object.entries(BUGS))
+    test(`planted: ${name}`, long('rocketmq'), async (t) => {
+      const path = join(copy, 'src/plug-in/pollux/rocketmq', `${file}.java`);
+      const source = readFileSync(path, 'utf8');
+      assert.ok(source.includes(from), `${file} no longer contains ${from}`);
+      writeFileSync(path, source.replace(from, to));
+      t.after(() => writeFileSync(path, source));
+      const { output } = await mavenTest(copy, `-Dtest=${basename(file)}Test`);
+      assert.match(output, ASSERTION_FAILED);
+    });
 });

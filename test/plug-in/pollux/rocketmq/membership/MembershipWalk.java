@@ -1,4 +1,6 @@
-package pollux.rocketmq.replication;
+package pollux.rocketmq.membership;
+
+import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import java.util.ArrayList;
 import java.util.HashMap;
@@ -7,7 +9,7 @@ import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.Set;
-import pollux.rocketmq.replication.Membership.Fitness;
+import pollux.rocketmq.membership.Membership.Fitness;
 
 /**
  * Drives the plug-in's {@link Membership} through seeded faults. Proposals and answers are delayed, reordered and lost,
@@ -141,6 +143,6 @@ final class MembershipWalk {
   }
 
   private void require(boolean holds, String otherwise) {
-    if (!holds) throw new AssertionError("seed " + seed + ": " + otherwise);
+    assertTrue(holds, () -> "seed " + seed + ": " + otherwise);
   }
 }

@@ -1,13 +1,13 @@
-package pollux.rocketmq.replication;
+package pollux.rocketmq.store;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.util.Random;
 import java.util.stream.LongStream;
-import pollux.rocketmq.store.QueueEntries;
-import pollux.rocketmq.store.QueueName;
-import pollux.rocketmq.store.QueueOutline;
+import org.junit.jupiter.api.Test;
 
 /** Compares consume queues that are lists of log offsets. */
-final class Outlines {
+class QueueOutlineTest {
   private static final QueueName NAME = new QueueName("orders", 0);
   private static final long OUTLINED_AT = 1_000;
 
@@ -23,7 +23,8 @@ final class Outlines {
     }
   }
 
-  static void check() {
+  @Test
+  void aStaleQueueDiffersAndAnExpiredOneDoesNot() {
     Entries master = new Entries(0, 500, 600, 700);
     expect(true, "an equal queue", master, new Entries(0, 500, 600, 700), 0);
     expect(true, "a dispatcher that is further on", master, new Entries(0, 500, 600, 700, 1_000, 1_100), 0);
@@ -36,24 +37,22 @@ final class Outlines {
     expect(false, "a deleted topic's queue of the same length", master, new Entries(0, 100, 200, 300), 0);
     expect(false, "a deleted topic's queue that the new topic has outgrown", master, new Entries(0, 100, 200, 700), 0);
     expect(false, "a queue without its first entries", master, new Entries(2, 700), 0);
-    checkEnds();
   }
 
-  private static void checkEnds() {
+  @Test
+  void anOutlineEndsAtItsOffsetOfTheLog() {
     Random random = new Random(1);
     for (int round = 0; round < 2_000; round++) {
       int first = random.nextInt(3);
       long[] logOffsets = LongStream.range(0, random.nextInt(40)).map(index -> 10 * index).toArray();
       long outlinedAt = random.nextInt(420);
       long before = LongStream.of(logOffsets).filter(offset -> offset < outlinedAt).count();
-      Checks.expect(first + before, QueueOutline.of(NAME, new Entries(first, logOffsets), outlinedAt).endIndex);
+      assertEquals(first + before, QueueOutline.of(NAME, new Entries(first, logOffsets), outlinedAt).endIndex);
     }
   }
 
   private static void expect(boolean agrees, String what, Entries master, Entries slave, long logStartOfSlave) {
     QueueOutline ofMaster = QueueOutline.of(NAME, master, OUTLINED_AT);
-    if (QueueOutline.of(NAME, slave, OUTLINED_AT).agreesWith(ofMaster, master, logStartOfSlave) != agrees) {
-      throw new AssertionError(what + (agrees ? " counts as different" : " counts as equal"));
-    }
+    assertEquals(agrees, QueueOutline.of(NAME, slave, OUTLINED_AT).agreesWith(ofMaster, master, logStartOfSlave), what);
   }
 }

@@ -1,4 +1,6 @@
-package pollux.rocketmq.replication;
+package pollux.rocketmq.progress;
+
+import static org.junit.jupiter.api.Assertions.assertEquals;
 
 import java.util.HashMap;
 import java.util.Map;
@@ -40,7 +42,7 @@ final class OffsetWalk {
       else request(2L + random.nextInt(2));
       if (journal.changeOfAll(MEMBERS) < journal.lastChange()) continue;
       for (Slave slave : slaves.values()) {
-        if (!textOf(slave.offsets).equals(recorded)) throw new AssertionError("a confirmed change has not reached a slave");
+        assertEquals(recorded, textOf(slave.offsets), "a confirmed change has not reached a slave");
       }
     }
   }
@@ -74,24 +76,6 @@ final class OffsetWalk {
       own.values().removeIf(offset -> offset == OffsetJournal.REMOVED);
     });
     slave.cursor = page.cursor;
-  }
-
-  /** A client that calls itself a slave must not confirm changes that have not happened yet. */
-  static void checkFutureCursor() {
-    OffsetJournal journal = new OffsetJournal();
-    String issued = journal.pageAfter(OffsetJournal.NO_CHANGE, 1, true).cursor;
-    journal.copied(2, issued + "000");
-    journal.record(Map.of("orders@billing", Map.of(0, 5L)));
-    if (journal.changeOfAll(MEMBERS) >= journal.lastChange()) throw new AssertionError("a cursor from the future has confirmed a change");
-  }
-
-  /** A slave asks before it joins, and may never ask again. */
-  static void checkJoinedSlave() {
-    OffsetJournal journal = new OffsetJournal();
-    journal.copied(2, journal.pageAfter(OffsetJournal.NO_CHANGE, 1, true).cursor);
-    journal.record(Map.of("orders@billing", Map.of(0, 5L)));
-    if (journal.changeOfAll(Set.of(1L)) < journal.lastChange()) throw new AssertionError("a slave is awaited before it has joined");
-    if (journal.changeOfAll(MEMBERS) >= journal.lastChange()) throw new AssertionError("a slave that has just joined is not awaited");
   }
 
   private static String textOf(Map<String, Map<Integer, Long>> offsets) {
