@@ -1,5 +1,6 @@
 /** Compares the ACL users of two brokers. RocketMQ keeps users on each broker, and does not replicate them. */
 
+import { counted } from '../primitives/figure-text.ts';
 import { firstNames } from '../primitives/lists.ts';
 
 const USERS_NAMED = 5;
@@ -73,12 +74,31 @@ export function lockoutsOf(from: Acl, to: Acl): Lockout[] {
   });
 }
 
-/** Completes a sentence about a broker, as in "lacks the ACL user shop". Null without a lockout. */
-export function lockoutText(lockouts: readonly Lockout[]): string | null {
+function textOfLockouts(lockouts: readonly Lockout[], usersText: (users: string[]) => string): string | null {
   const parts = Object.entries(LOCKOUTS).flatMap(([cause, textOf]) => {
     const users = [...new Set(lockouts.filter((one) => one.cause === cause).map(({ user }) => user))].sort();
-    if (users.length === 0) return [];
-    return textOf(`the ACL ${users.length === 1 ? 'user' : 'users'} ${firstNames(users, USERS_NAMED)}`);
+    return users.length === 0 ? [] : textOf(usersText(users));
   });
   return parts.length === 0 ? null : parts.join(', and ');
 }
+
+/**
+ * Completes a sentence about a broker, as in "lacks the ACL user shop". Null without a lockout. Only a caller who may see a
+ * broker set's details may get this text, so it must reach no alert, forecast or record.
+ */
+export const namedLockoutText = (lockouts: readonly Lockout[]): string | null =>
+  textOfLockouts(
+    lockouts,
+    (users) => `the ACL ${users.length === 1 ? 'user' : 'users'} ${firstNames(users, USERS_NAMED)}`,
+  );
+
+/** Like {@link namedLockoutText}, for everybody: "lacks 1 ACL user". */
+export const countedLockoutText = (lockouts: readonly Lockout[]): string | null =>
+  textOfLockouts(lockouts, (users) => counted(users.length, 'ACL user'));
+
+/**
+ * Nodes of 0.6.0 wrote {@link namedLockoutText} into the records of elections. A name can contain any character, so
+ * everything from the first name on is left out.
+ */
+export const withoutUserNames = (recorded: string): string =>
+  recorded.replace(/the ACL users? .*/s, 'some ACL users');

@@ -4,7 +4,7 @@ import { commandLine } from '../primitives/command-line.ts';
 import { counted } from '../primitives/figure-text.ts';
 import { firstNames, groupBy } from '../primitives/lists.ts';
 import type { Result } from '../primitives/refusal.ts';
-import { type Acl, lockoutsOf, lockoutText } from './acl.ts';
+import { type Acl, lockoutsOf, namedLockoutText } from './acl.ts';
 import { ALL_ADVICE, type Level, namesPlugIn, type SetUp } from './advised.ts';
 import { correctionText, type WrongSetting, wrongSettings } from './judge.ts';
 
@@ -31,7 +31,7 @@ export type ConfigFinding = { readonly level: Level; readonly text: string };
 
 type Known = BrokerToRead & BrokerConfig;
 
-const capitalised = (text: string): string => `${text.charAt(0).toUpperCase()}${text.slice(1)}`;
+export const capitalised = (text: string): string => `${text.charAt(0).toUpperCase()}${text.slice(1)}`;
 
 const labelsOf = (brokers: readonly Pick<BrokerToRead, 'label'>[]): string =>
   firstNames(
@@ -119,7 +119,7 @@ function lockouts(set: ReadSet): ConfigFinding[] {
         ({ cause }) => cause !== 'otherPassword' || other === brokers[0],
       ),
     );
-    const fault = lockoutText(found);
+    const fault = namedLockoutText(found);
     if (fault === null) return [];
     const text = `${capitalised(broker.label)} ${fault}, unlike other brokers of the set. As the master it refuses those clients. ${ACL_REMEDY}`;
     return { level: 'problem', text };
@@ -198,7 +198,7 @@ function moveLockout({ brokers: [from, to] }: ReadSet): string[] {
     return [
       `The move locks out clients without an account, because ${to.label} has ACL, and the present master has none.`,
     ];
-  const fault = lockoutText(lockoutsOf(here, there));
+  const fault = namedLockoutText(lockoutsOf(here, there));
   return fault === null ? [] : [`The move locks clients out, because ${to.label} ${fault}. ${ACL_REMEDY}`];
 }
 

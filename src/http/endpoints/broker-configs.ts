@@ -1,7 +1,12 @@
 /** Has the governance worker read and compare RocketMQ's brokers, for `pollux doctor` and for the plans of moves. */
 import { type AnswerOf, ENDPOINTS } from '../../contract/endpoints.ts';
 import { permitsAll } from '../../core/access/roles.ts';
-import type { BrokerToRead } from '../../core/broker-config/running-brokers.ts';
+import { namedLockoutText } from '../../core/broker-config/acl.ts';
+import {
+  type BrokerToRead,
+  type ConfigFinding,
+  capitalised,
+} from '../../core/broker-config/running-brokers.ts';
 import type { GroupName } from '../../core/primitives/identifiers.ts';
 import { sortedBy, sum } from '../../core/primitives/lists.ts';
 import { masterBrokerOf } from '../../core/state/rocketmq/broker-set-queries.ts';
@@ -43,6 +48,24 @@ function setToRead(state: MetadataState, name: GroupName): SetToRead[] {
 const seesDetails = (caller: Caller | null): boolean =>
   caller !== null && permitsAll(caller.grant, ENDPOINTS.brokerSetDetails.permission);
 
+/**
+ * Names the users that the alerts only count. A reading of the brokers finds them only while another broker that has them
+ * answers, so the record adds those that `found` lacks. Masters come first, because they refuse clients now.
+ */
+function recordedLockouts(state: MetadataState, found: readonly ConfigFinding[]): ConfigFinding[] {
+  const recorded = [...state.brokerSets.values()].flatMap((set) =>
+    [...set.brokers.values()].flatMap((broker) => {
+      if (broker.gaps?.lockouts === undefined) return [];
+      const finding = `${capitalised(labelOf(set, broker))} ${namedLockoutText(broker.gaps.lockouts)}`;
+      const isFound = found.some(({ text }) => text.startsWith(`${finding},`));
+      return isFound ? [] : { finding, isMaster: broker.id === set.master };
+    }),
+  );
+  return sortedBy(recorded, ({ isMaster }) => (isMaster ? 0 : 1))
+    .slice(0, GAPS_SHOWN)
+    .map(({ finding }) => ({ level: 'advice', text: `${finding}, by the nodes' last comparison.` }));
+}
+
 export async function checkBrokerConfigs(
   { nodeApi, governance }: HttpListenerPorts,
   caller: Caller | null,
@@ -50,12 +73,14 @@ export async function checkBrokerConfigs(
   const state = nodeApi.state();
   const names = [...new Set([...state.brokerSets.keys(), ...state.namedSets.keys()])];
   const sets = (await inSlices(mapInSteps(names, (name) => setToRead(state, name)))).flat();
-  const findings = await governance.view('judgeBrokerSets', { sets, showsDetails: seesDetails(caller) });
+  const showsDetails = seesDetails(caller);
+  const judged = await governance.view('judgeBrokerSets', { sets, showsDetails });
+  const found: readonly ConfigFinding[] = judged.ok
+    ? judged.value
+    : [{ level: 'advice', text: `Not checked on RocketMQ's brokers. ${judged.refusal.message}` }];
   return {
     brokers: sum(sets.map(({ brokers }) => brokers.length)),
-    findings: findings.ok
-      ? findings.value
-      : [{ level: 'advice', text: `Not checked on RocketMQ's brokers. ${findings.refusal.message}` }],
+    findings: [...found, ...(showsDetails ? recordedLockouts(state, found) : [])],
   };
 }
 

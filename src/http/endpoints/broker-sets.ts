@@ -4,6 +4,7 @@ import type { BrokerSetRecordAnswer } from '../../contract/broker-set-history.ts
 import type { BrokerSetDetail, BrokerSetSummary } from '../../contract/broker-sets.ts';
 import { ENDPOINTS } from '../../contract/endpoints.ts';
 import type { Alert } from '../../core/alerts/board.ts';
+import { withoutUserNames } from '../../core/broker-config/acl.ts';
 import { type BrokerEvidenceRow, periodsOfRows } from '../../core/failover/rocketmq/evidence.ts';
 import { detectionTimeMs } from '../../core/failover/rocketmq/periods.ts';
 import type { BrokerRef } from '../../core/leader/messages.ts';
@@ -51,6 +52,7 @@ export const brokerSetRecordView = ({
     ...candidate,
     epoch: candidate.epoch === null ? null : shownEpoch(candidate.epoch),
     maxOffset: candidate.maxOffset?.toString() ?? null,
+    detail: withoutUserNames(candidate.detail),
   })),
   predictedLossBytes: record.predictedLossBytes?.toString() ?? null,
   ...(lossStepOf(record.steps) !== undefined && { loss: 'unknown', predictedLossBytes: null }),

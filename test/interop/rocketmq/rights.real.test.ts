@@ -169,10 +169,7 @@ const secondAclRow = (release: string): Row => ({
   run: async (ground, findings) => {
     await startWithBareSlave(ground);
     await expectNoDenial(must(ground.brokers[0], 'the set has a master'), findings);
-    await awaitAlert(
-      ground,
-      /successorUnready.* may lack the ACL users administrator, shop.*mqadmin copyUser/,
-    );
+    await awaitAlert(ground, /successorUnready.* may lack 2 ACL users.*mqadmin copyUser/);
     await followPage(ground, 'copyUser|copyAcl');
     await awaitCleared(ground, 'successorUnready');
   },
@@ -225,23 +222,19 @@ function lockoutRow(): Row {
       // The operator does what the alerts about the nodes' own account ask for, and no more.
       for (const command of ['copyUser -u pollux-nodes', 'copyAcl -s User:pollux-nodes'])
         await mqadmin(ground, `mqadmin ${command} -f ${master?.address} -t ${slave?.address}`);
-      await awaitAlert(
-        ground,
-        /successorUnready.* lacks the ACL user shop\. Copy the users with 'mqadmin copyUser/,
-      );
+      await awaitAlert(ground, /successorUnready.* lacks 1 ACL user\. Copy the users with 'mqadmin copyUser/);
       const forecast = await pollux(ground, 'what-if', 'idc-a').catch(String);
-      findings.expect(/lacks\s+the\s+ACL\s+user\s+shop/.test(forecast), `what-if says: ${forecast}`);
+      findings.expect(/lacks\s+1\s+ACL\s+user/.test(forecast), `what-if says: ${forecast}`);
       const id = String((await ground.state(SET)).ids.get(slave?.address ?? ''));
       const move = await pollux(ground, 'broker-set', 'elect', SET, '--to', id).catch(String);
-      findings.expect(
-        /Nothing was changed.*lacks\s+the\s+ACL\s+user\s+shop/s.test(move),
-        `elect says: ${move}`,
-      );
+      findings.expect(/Nothing was changed.*lacks\s+1\s+ACL\s+user/s.test(move), `elect says: ${move}`);
 
       const killedMs = Date.now();
       await master?.kill();
       await eventually('the operators are paged', () => heard('alert.raised'));
       findings.figure('paged after', Date.now() - killedMs, 'ms');
+      const doctor = await pollux(ground, 'doctor').catch(String);
+      findings.expect(/lacks\s+the\s+ACL\s+user\s+shop/.test(doctor), `doctor says: ${doctor}`);
       await mqadmin(
         ground,
         `mqadmin createUser -b ${slave?.address} -u ${SHOP.name} -p ${SHOP.secret} -t Super`,

@@ -3,7 +3,7 @@
  * at once, and ACL users never. The standing alert, `what-if`, the plans and the order of an election all use this list.
  */
 
-import { type Lockout, lockoutText } from '../../broker-config/acl.ts';
+import { countedLockoutText, type Lockout } from '../../broker-config/acl.ts';
 import { shellWord } from '../../primitives/command-line.ts';
 import { firstNames } from '../../primitives/lists.ts';
 import { masterBrokerOf } from './broker-set-queries.ts';
@@ -11,7 +11,7 @@ import type { Broker, BrokerSet, LackedNames } from './broker-set-state.ts';
 
 export type ReadinessGap = {
   readonly kind: 'users' | 'acl' | 'topics' | 'groups' | 'disk' | 'plugIn' | 'outdatedPlugIn' | 'unread';
-  /** Completes a sentence about the broker, as in "lacks the ACL user shop". */
+  /** Completes a sentence about the broker, as in "lacks 1 ACL user". Readers and chats see it, so it names no user. */
   readonly finding: string;
   /** Whole sentences. */
   readonly remedy: string;
@@ -51,19 +51,22 @@ function sourceOfUsers(set: BrokerSet, broker: Broker): Broker | undefined {
   );
 }
 
+const WHO_NAMES_USERS = "'pollux doctor' names the users to admins, and to operators without a scope.";
+
 function usersGap(set: BrokerSet, broker: Broker, lockouts: readonly Lockout[]): ReadinessGap {
-  const finding = lockoutText(lockouts) ?? '';
+  const finding = countedLockoutText(lockouts) ?? '';
   const to = shellWord(broker.address);
   const byHand = `mqadmin createUser -b ${to} and mqadmin createAcl -b ${to}`;
   const source = sourceOfUsers(set, broker);
-  if (source === undefined) return { kind: 'users', finding, remedy: `Create those users with ${byHand}.` };
+  if (source === undefined)
+    return { kind: 'users', finding, remedy: `Create those users with ${byHand}. ${WHO_NAMES_USERS}` };
   const ends = `-f ${shellWord(source.address)} -t ${to}`;
   const copy = `Copy the users with 'mqadmin copyUser ${ends}', and their rights with 'mqadmin copyAcl ${ends}'.`;
   const ifDown =
     broker.id === set.master
       ? ` If broker ${source.id} is down, start it first, or create them with ${byHand}.`
       : '';
-  return { kind: 'users', finding, remedy: `${copy}${ifDown}` };
+  return { kind: 'users', finding, remedy: `${copy}${ifDown} ${WHO_NAMES_USERS}` };
 }
 
 const lackedText = (what: string, { count, named }: LackedNames): string =>

@@ -29,7 +29,7 @@ test('each gap is a warning with its remedy, which clears with the record', () =
   for (const [gaps, text] of [
     [
       LACKS_SHOP,
-      `lacks the ACL user shop. Copy the users with 'mqadmin copyUser ${ends}', and their rights with 'mqadmin copyAcl ${ends}'`,
+      `lacks 1 ACL user. Copy the users with 'mqadmin copyUser ${ends}', and their rights with 'mqadmin copyAcl ${ends}'`,
     ],
     [{ hasAclAlone: true }, 'has ACL, unlike the master'],
     [{ topics: { count: 3, named: ['orders'] } }, 'has not copied the topics orders and 2 more'],
@@ -50,10 +50,7 @@ test('of two members with the same log, the unready one is elected last, and the
     world.isIdle = true;
     record(world, 2, LACKS_SHOP);
     assert.equal(electedAfterKill(world), 3);
-    assert.equal(
-      world.lastElection.candidates.find(({ id }) => id === 2)?.detail,
-      'it lacks the ACL user shop',
-    );
+    assert.equal(world.lastElection.candidates.find(({ id }) => id === 2)?.detail, 'it lacks 1 ACL user');
     world.judge();
   }
 });
@@ -83,7 +80,7 @@ test('a member with a nearly full disk comes before one that lacks users, also f
   world.isIdle = true;
   record(world, 2, LACKS_SHOP);
   record(world, 3, { diskPercent: 86 });
-  assert.match(forecastOf(world, IDC_B).detail, /#2 lacks the ACL user shop/);
+  assert.match(forecastOf(world, IDC_B).detail, /#2 lacks 1 ACL user/);
   assert.equal(electedAfterKill(world), 3);
 });
 
@@ -114,10 +111,10 @@ test('what-if names the gap, and calls the election of a broker that lacks users
   record(world, 3, LACKS_SHOP);
   const ofMaster = forecastOf(world, `${NAME}#1`);
   assert.equal(ofMaster.outcome, 'failsOver');
-  assert.match(ofMaster.detail, /#3 lacks the ACL user shop/);
+  assert.match(ofMaster.detail, /#3 lacks 1 ACL user/);
   const ofIdc = forecastOf(world, IDC_A);
   assert.deepEqual([ofIdc.outcome, ofIdc.cause], ['blocked', 'clientsLockedOut']);
-  assert.match(ofIdc.detail, /lacks the ACL user shop.*mqadmin copyUser/);
+  assert.match(ofIdc.detail, /lacks 1 ACL user.*mqadmin copyUser/);
 });
 
 test('a master that lacks users pages, but not before the worker has had time to read it again', () => {
@@ -126,10 +123,7 @@ test('a master that lacks users pages, but not before the worker has had time to
   world.kill(2);
   assert.equal(electedAfterKill(world), 3);
   assert.ok(world.until(() => world.alertOf('clientsLockedOut') !== undefined, 'paged', 12_000) > 8_000);
-  assert.match(
-    world.alertOf('clientsLockedOut') ?? '',
-    /Master 3 .* lacks the ACL user shop.*mqadmin createUser/,
-  );
+  assert.match(world.alertOf('clientsLockedOut') ?? '', /Master 3 .* lacks 1 ACL user.*mqadmin createUser/);
   record(world, 3, null);
   assert.equal(world.alertOf('clientsLockedOut'), undefined);
 });
