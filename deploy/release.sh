@@ -65,7 +65,7 @@ step 'pack the chart' helm package deploy/kubernetes --destination dist/chart >/
 # Helm gives the chart the same file name as npm gives the package.
 take "dist/chart/pollux-$version.tgz" "pollux-chart-$version.tgz"
 
-step 'build the jars' mvn --quiet --batch-mode -f src/sdk/java/pom.xml -Dmaven.test.skip package >&2
+step 'build the jars' mvn --quiet --batch-mode -f src/sdk/java/pom.xml '-P!tests' package >&2
 take src/sdk/java/pom.xml "pollux-rocketmq-parent-$version.pom"
 take_module src/sdk/java/client pollux-rocketmq
 take_module src/sdk/java/spring pollux-rocketmq-spring-boot-starter

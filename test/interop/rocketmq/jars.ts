@@ -119,7 +119,7 @@ async function buildLibrary(): Promise<void> {
     digest(files.map((file) => readFileSync(file, 'utf8'))),
     () => existsSync(LIBRARY),
     () =>
-      run('mvn', ['-q', '-B', '-f', join(LIBRARY_SOURCE, 'pom.xml'), '-Dmaven.test.skip', 'package'], {
+      run('mvn', ['-q', '-B', '-f', join(LIBRARY_SOURCE, 'pom.xml'), '-P!tests', 'package'], {
         timeout: RESOLVE_TIMEOUT_MS,
       }),
   );
