@@ -101,6 +101,11 @@ const BUGS: Readonly<Record<string, SourceBug>> = {
     from: 'String.join(" ", parts)',
     to: 'String.join("", parts)',
   },
+  'a renamed thread goes unnoticed': {
+    file: 'release/ServiceThreads',
+    from: '!service.getServiceName().startsWith(prefix)',
+    to: 'false',
+  },
   'a restart clears a fault': {
     file: 'comparison/OwnFault',
     from: '!Files.exists(file)',

@@ -168,6 +168,13 @@ const CHANGED_MEMBERS: Readonly<Record<string, Renaming>> = {
   },
 };
 
+const RENAMED_THREADS: Renaming = {
+  artifact: 'rocketmq-broker',
+  className: 'org.apache.rocketmq.broker.schedule.ScheduleMessageService',
+  from: 'ScheduleMessageTimerThread_',
+  to: 'ScheduleMessageDelayThread_',
+};
+
 const ACCEPTED_RELEASE: Row = {
   name: 'plug-in-accepts-release',
   what: 'a broker of an untested release runs if its file names that release, and the tier shows that',
@@ -211,6 +218,12 @@ const ALL_ROWS = [
       ACCEPTS_NEXT_MINOR,
       member.from,
     ),
+  ),
+  refusalRow(
+    'renamed-threads',
+    () => changedRelease('renamed-threads', [RENAMED_THREADS]),
+    {},
+    `its threads ${RENAMED_THREADS.from} have another name`,
   ),
   ACCEPTED_RELEASE,
 ];

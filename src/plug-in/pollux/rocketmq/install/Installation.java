@@ -31,6 +31,7 @@ import pollux.rocketmq.redelivery.RollbackCheck;
 import pollux.rocketmq.redelivery.TransactionCheckAbort;
 import pollux.rocketmq.release.PrivateFields;
 import pollux.rocketmq.release.Requirements;
+import pollux.rocketmq.release.ServiceThreads;
 import pollux.rocketmq.role.ConsentHAService;
 import pollux.rocketmq.role.ControllerLink;
 import pollux.rocketmq.role.FencingReplicasManager;
@@ -126,20 +127,29 @@ public final class Installation implements BrokerAttachedPlugin {
     Redeliveries redeliveries = new Redeliveries(broker, gate, diskRoom);
     PrivateFields.setEscapeBridge(broker, new RedeliveryBridge(broker, redeliveries));
     ReviveService.installIn(broker);
-
-    List<PutMessageHook> putHooks = store.getPutMessageHookList();
-    putHooks.add(0, new TransactionCheckAbort(gate));
-    putHooks.add(1, redeliveries);
-    putHooks.add(topicDeletion);
-    putHooks.add(clientSends);
-    putHooks.add(diskRoom);
-    putHooks.add(gate);
+    ServiceThreads.checkNames(broker);
+    addPutHooks(redeliveries, diskRoom);
 
     List<RPCHook> requestHooks = ((NettyRemotingClient) broker.getBrokerOuterAPI().getRemotingClient()).getRPCHook();
     link = new ControllerLink(broker, replication, requestHooks);
     // The marks come first, because a later hook signs the request with all its fields.
     requestHooks.add(0, new RequestMarks(broker.getMessageStoreConfig(), status));
     return true;
+  }
+
+  /** The store runs its hooks in the order of this list, and the first refusal ends the write. RocketMQ's own hooks are in it already. */
+  private void addPutHooks(Redeliveries redeliveries, DiskRoom diskRoom) {
+    List<PutMessageHook> hooks = store.getPutMessageHookList();
+    // These two precede RocketMQ's hooks, which would refuse the write of a slave, or of a store that is full or busy.
+    hooks.add(0, new TransactionCheckAbort(gate));
+    hooks.add(1, redeliveries);
+    // These two need the message as it will be stored. RocketMQ's hooks move a timer or a delayed message to another topic.
+    hooks.add(topicDeletion);
+    hooks.add(clientSends);
+    // This one asks clientSends whose message it is.
+    hooks.add(diskRoom);
+    // The gate is last, because a master that steps down waits for every admitted send, and a later refusal would not report back.
+    hooks.add(gate);
   }
 
   /** The third step. It cannot wait for {@link #start}, because the broker opens its ports before it starts its plug-ins. */

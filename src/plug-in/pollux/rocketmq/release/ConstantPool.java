@@ -1,12 +1,13 @@
 package pollux.rocketmq.release;
 
+import java.io.BufferedInputStream;
 import java.io.DataInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.util.ArrayList;
 import java.util.List;
 
-/** The classes, fields and methods that a class file refers to. Section 4.4 of the JVM's specification defines the format. */
+/** The classes, fields, methods and string literals that a class file refers to. Section 4.4 of the JVM's specification defines the format. */
 final class ConstantPool {
   private static final int UTF8 = 1;
   private static final int LONG = 5;
@@ -37,7 +38,13 @@ final class ConstantPool {
   private final int[] firsts;
   private final int[] seconds;
 
-  ConstantPool(InputStream classFile) throws IOException {
+  static ConstantPool of(Class<?> type) throws IOException {
+    try (InputStream file = type.getResourceAsStream("/" + type.getName().replace('.', '/') + ".class")) {
+      return new ConstantPool(new BufferedInputStream(file));
+    }
+  }
+
+  private ConstantPool(InputStream classFile) throws IOException {
     DataInputStream data = new DataInputStream(classFile);
     // The magic number and the version.
     data.readLong();
@@ -95,6 +102,13 @@ final class ConstantPool {
       members.add(new Member(classAt(firsts[index]), texts[firsts[nameAndType]], texts[seconds[nameAndType]]));
     }
     return members;
+  }
+
+  boolean hasLiteral(String text) {
+    for (int index = 1; index < tags.length; index++) {
+      if (tags[index] == STRING && texts[firsts[index]].equals(text)) return true;
+    }
+    return false;
   }
 
   private String classAt(int index) {

@@ -1,8 +1,6 @@
 package pollux.rocketmq.release;
 
-import java.io.BufferedInputStream;
 import java.io.IOException;
-import java.io.InputStream;
 import java.lang.invoke.MethodType;
 import java.lang.reflect.Constructor;
 import java.lang.reflect.Field;
@@ -46,7 +44,7 @@ final class Linkage {
     Deque<String> due = new ArrayDeque<>(seen);
     while (!due.isEmpty()) {
       Class<?> own = load(due.remove());
-      ConstantPool pool = poolOf(own);
+      ConstantPool pool = ConstantPool.of(own);
       for (String name : pool.classes()) {
         if (name.startsWith(OWN_PACKAGE) && seen.add(name)) due.add(name);
         else if (name.startsWith(ROCKETMQ_PACKAGE)) load(name);
@@ -58,12 +56,6 @@ final class Linkage {
 
   private Class<?> load(String name) throws ClassNotFoundException {
     return Class.forName(name, false, loader);
-  }
-
-  private ConstantPool poolOf(Class<?> own) throws IOException {
-    try (InputStream file = new BufferedInputStream(loader.getResourceAsStream(own.getName().replace('.', '/') + ".class"))) {
-      return new ConstantPool(file);
-    }
   }
 
   /** A member of one of the plug-in's own classes is checked too, because it may be inherited from RocketMQ. */
