@@ -48,6 +48,7 @@ npm run -s build
 step 'every kind of message through two failovers' "$plug_in/releases.real.test.ts"
 step "the manual's ACL commands" "$plug_in/../rights.real.test.ts"
 step 'the known ways to lose messages' --run all "$plug_in/losses.real.test.ts"
+step 'timers' --name 'newest:' "$plug_in/timers.real.test.ts"
 step 'consumer offsets' "$plug_in/offsets.real.test.ts"
 step "a random search with the seed $SOAK_SEED" --name chosen test/interop/soak/one-set/one-set.real.test.ts
 say "RocketMQ $release has passed. If the plug-in refuses that release, add this line to each broker.conf: polluxAcceptRelease=$release"

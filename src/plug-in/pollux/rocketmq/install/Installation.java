@@ -44,6 +44,7 @@ import pollux.rocketmq.store.BrokerStore;
 import pollux.rocketmq.store.LogTail;
 import pollux.rocketmq.store.Recovery;
 import pollux.rocketmq.support.BrokerLog;
+import pollux.rocketmq.timers.Timers;
 
 /**
  * Puts the plug-in's classes into a starting broker, and starts and stops them with it.
@@ -56,6 +57,7 @@ public final class Installation implements BrokerAttachedPlugin {
   private final WriteGate gate = new WriteGate();
   private final ClientSends clientSends = new ClientSends();
   private final BrokerStore brokerStore;
+  private final Timers timers;
   private final ConsentHAService replication;
   private final OffsetFeed offsets;
   private final MasterComparison comparison;
@@ -74,7 +76,8 @@ public final class Installation implements BrokerAttachedPlugin {
     brokerStore = new BrokerStore(stockStore, tail, broker.getTopicConfigManager().getTopicConfigTable(), this::onTopicCleared);
     OwnFault fault = new OwnFault(Paths.get(store.getMessageStoreConfig().getStorePathRootDir()));
     SlaveConnections slaves = new SlaveConnections();
-    replication = new ConsentHAService(broker, slaves, gate, brokerStore, fault, clientSends);
+    timers = new Timers(broker, brokerStore);
+    replication = new ConsentHAService(broker, slaves, gate, brokerStore, fault, clientSends, timers);
     offsets = new OffsetFeed(broker, replication, slaves, () -> MetadataFeed.versionOf(broker));
     topicDeletion = new TopicDeletion(broker, replication, offsets, brokerStore);
     metadata = new MetadataFeed(broker, replication, slaves);
@@ -127,6 +130,7 @@ public final class Installation implements BrokerAttachedPlugin {
     Redeliveries redeliveries = new Redeliveries(broker, gate, diskRoom);
     PrivateFields.setEscapeBridge(broker, new RedeliveryBridge(broker, redeliveries));
     ReviveService.installIn(broker);
+    timers.install(replication, diskRoom::wouldLose);
     ServiceThreads.checkNames(broker);
     addPutHooks(redeliveries, diskRoom);
 

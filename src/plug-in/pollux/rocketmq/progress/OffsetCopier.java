@@ -173,9 +173,11 @@ public final class OffsetCopier extends SlaveLoop {
 
   private synchronized void applyChanges(RemotingCommand answer) {
     if (isStopped()) return;
-    if (Processors.fieldOf(answer, BEGINS_WHOLE_TABLE) != null) {
+    boolean isFirstPage = Processors.fieldOf(answer, BEGINS_WHOLE_TABLE) != null;
+    ServiceProgress.adoptTimers(answer, broker, isFirstPage);
+    if (isFirstPage) {
       queuesOfMaster = new HashMap<>();
-      ServiceProgress.adopt(answer, broker);
+      ServiceProgress.adoptDelays(answer, broker);
       // A reset from this broker's time as master would override the copied offsets once it is the master again.
       PrivateFields.pendingResetsOf(broker.getConsumerOffsetManager()).clear();
     }

@@ -169,8 +169,9 @@ public final class OffsetFeed {
     if (!page.isLast) answer.addExtField(OffsetCopier.HAS_MORE, "true");
     if (copiedChange == OffsetJournal.NO_CHANGE) {
       answer.addExtField(OffsetCopier.BEGINS_WHOLE_TABLE, "true");
-      ServiceProgress.addTo(answer, broker);
+      ServiceProgress.addDelaysTo(answer, broker);
     }
+    ServiceProgress.addTimersTo(answer, broker);
     // The progress of POP consumers and of the broker's own services relies on messages that the slave may not have yet.
     held.sendAfter(epoch.awaitWholeLogAt(slaveId), answer, HeldAnswer.LOG_UNCONFIRMED);
   }

@@ -29,18 +29,23 @@ public final class ServiceProgress {
 
   private ServiceProgress() {}
 
-  /** RocketMQ's slaves copy these values too, but first do so 3 to 12 s after they have joined the sync state set. */
-  static void addTo(RemotingCommand answer, BrokerController master) {
+  /** For the first page. RocketMQ's slaves copy these offsets too, but first do so 3 to 12 s after they have joined the sync state set. */
+  static void addDelaysTo(RemotingCommand answer, BrokerController master) {
     answer.addExtField(DELAY_OFFSETS, master.getScheduleMessageService().getOffsetTable().entrySet().stream()
         .map(level -> level.getKey() + "=" + level.getValue())
         .collect(Collectors.joining(",", "[", "]")));
-    TimerCheckpoint timers = master.getTimerCheckpoint();
-    if (timers == null) return;
-    answer.addExtField(TIMER_READ_TIME, String.valueOf(timers.getLastReadTimeMs()));
-    answer.addExtField(TIMER_QUEUE_OFFSET, String.valueOf(timers.getMasterTimerQueueOffset()));
   }
 
-  static void adopt(RemotingCommand answer, BrokerController slave) {
+  /** For every page. RocketMQ's own copy of these values uses the master's port 10909, which a firewall may block unnoticed. */
+  static void addTimersTo(RemotingCommand answer, BrokerController master) {
+    TimerMessageStore timers = master.getTimerMessageStore();
+    if (timers == null) return;
+    TimerCheckpoint checkpoint = timers.getTimerCheckpoint();
+    answer.addExtField(TIMER_READ_TIME, String.valueOf(checkpoint.getLastReadTimeMs()));
+    answer.addExtField(TIMER_QUEUE_OFFSET, String.valueOf(checkpoint.getMasterTimerQueueOffset()));
+  }
+
+  static void adoptDelays(RemotingCommand answer, BrokerController slave) {
     String delayOffsets = Processors.fieldOf(answer, DELAY_OFFSETS);
     if (delayOffsets == null) return;
     Map<Integer, Long> own = slave.getScheduleMessageService().getOffsetTable();
@@ -51,14 +56,18 @@ public final class ServiceProgress {
     }
     // The service reads its file again when the broker becomes the master.
     slave.getScheduleMessageService().persist();
+  }
 
-    TimerCheckpoint timers = slave.getTimerCheckpoint();
+  /** A master with the jar of 0.6.0 sends these values only with its first page. */
+  static void adoptTimers(RemotingCommand answer, BrokerController slave, boolean isFirstPage) {
+    TimerMessageStore timers = slave.getTimerMessageStore();
     if (timers == null || Processors.fieldOf(answer, TIMER_READ_TIME) == null) return;
-    timers.setLastReadTimeMs(Processors.numberOf(answer, TIMER_READ_TIME));
-    timers.setMasterTimerQueueOffset(Processors.numberOf(answer, TIMER_QUEUE_OFFSET));
-    slave.getTimerMessageStore().syncLastReadTimeMs();
-    // The slave may now join, so a crash must not bring its own progress back.
-    timers.flush();
+    TimerCheckpoint checkpoint = timers.getTimerCheckpoint();
+    checkpoint.setLastReadTimeMs(Processors.numberOf(answer, TIMER_READ_TIME));
+    checkpoint.setMasterTimerQueueOffset(Processors.numberOf(answer, TIMER_QUEUE_OFFSET));
+    timers.syncLastReadTimeMs();
+    // The slave may now join, so a crash must not bring its own progress back. The timer store writes the later values itself.
+    if (isFirstPage) checkpoint.flush();
   }
 
   /** Called during a promotion, when the consume queues are complete and before the services start. */
@@ -79,17 +88,6 @@ public final class ServiceProgress {
     }
     // After a crash, the queue may have outgrown the old offset.
     if (hasLowered) offsets.persist();
-  }
-
-  /**
-   * Called last in a promotion, right before RocketMQ changes the role. A master's timer store takes up new timers at once, but
-   * delivers an overdue one only if it has been told to deliver. Otherwise it files that timer under a time that it has passed.
-   */
-  public static void startTimers(BrokerController broker) {
-    TimerMessageStore timers = broker.getTimerMessageStore();
-    if (timers == null) return;
-    timers.syncLastReadTimeMs();
-    timers.setShouldRunningDequeue(true);
   }
 
   /**

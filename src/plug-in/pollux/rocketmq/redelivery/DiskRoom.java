@@ -32,7 +32,7 @@ public final class DiskRoom implements PutMessageHook {
     this.clientSends = clientSends;
   }
 
-  boolean wouldLose(MessageExt message) {
+  public boolean wouldLose(MessageExt message) {
     MasterEpoch epoch = mastership.masterEpoch();
     if (epoch != null && epoch.writeCheck.findsHole()) return true;
     MappedFile lastFile = store.getCommitLog().getMappedFileQueue().getLastMappedFile();

@@ -20,6 +20,7 @@ import org.apache.rocketmq.store.ha.autoswitch.AutoSwitchHAClient;
 import org.apache.rocketmq.store.ha.autoswitch.AutoSwitchHAService;
 import org.apache.rocketmq.store.ha.autoswitch.EpochFileCache;
 import org.apache.rocketmq.store.plugin.MessageStorePluginContext;
+import org.apache.rocketmq.store.timer.TimerMessageStore;
 import pollux.rocketmq.store.QueueName;
 
 /** All access to private members of RocketMQ. A broker whose release lacks one of them does not start. */
@@ -67,6 +68,8 @@ public final class PrivateFields {
       checkField(BrokerController.class, "escapeBridge", EscapeBridge.class);
       checkField(PopReviveService.class, "reviveOffset", long.class);
       checkField(ConsumerOffsetManager.class, "resetOffsetTable", Map.class);
+      checkField(TimerMessageStore.class, "currQueueOffset", long.class);
+      checkField(TimerMessageStore.class, "shouldStartTime", long.class);
       initOffsetMethod();
       removeOffsetsMethod();
     } catch (ReflectiveOperationException missing) {
@@ -86,6 +89,20 @@ public final class PrivateFields {
 
   public static void setReviveOffset(PopReviveService service, long offset) {
     write(PopReviveService.class, "reviveOffset", service, offset);
+  }
+
+  /** The offset in the queue of timers from which the timer store reads on. */
+  public static void setTimerQueueOffset(TimerMessageStore timers, long offset) {
+    write(TimerMessageStore.class, "currQueueOffset", timers, offset);
+  }
+
+  /** The wall-clock time before which the timer store reads no slot of its wheel. */
+  public static long dequeueStartTimeOf(TimerMessageStore timers) {
+    return (Long) read(TimerMessageStore.class, "shouldStartTime", timers);
+  }
+
+  public static void setDequeueStartTime(TimerMessageStore timers, long timeMs) {
+    write(TimerMessageStore.class, "shouldStartTime", timers, timeMs);
   }
 
   /** The resets of offsets that the broker applies at a consumer's next pull. */

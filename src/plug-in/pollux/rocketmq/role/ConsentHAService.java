@@ -27,6 +27,7 @@ import pollux.rocketmq.store.BrokerStore;
 import pollux.rocketmq.store.WriteCheck;
 import pollux.rocketmq.support.BrokerLog;
 import pollux.rocketmq.support.OwnMethod;
+import pollux.rocketmq.timers.Timers;
 import pollux.rocketmq.transfer.CompleteEpochFile;
 import pollux.rocketmq.transfer.GuardedHAClient;
 import pollux.rocketmq.transfer.MasterAddress;
@@ -54,6 +55,7 @@ public final class ConsentHAService extends AutoSwitchHAService implements Role 
   private final BrokerStore brokerStore;
   private final OwnFault fault;
   private final ClientSends clientSends;
+  private final Timers timers;
   private final UncopiedTopics uncopiedTopics;
   private CompleteEpochFile epochFile;
   private volatile boolean hasStarted;
@@ -67,13 +69,15 @@ public final class ConsentHAService extends AutoSwitchHAService implements Role 
   /** Writes need one of these brokers as a member, unless the set is empty. Null until a controller has answered. */
   private volatile Set<Long> requiredMembers;
 
-  public ConsentHAService(BrokerController broker, SlaveConnections slaves, WriteGate gate, BrokerStore brokerStore, OwnFault fault, ClientSends clientSends) {
+  public ConsentHAService(
+      BrokerController broker, SlaveConnections slaves, WriteGate gate, BrokerStore brokerStore, OwnFault fault, ClientSends clientSends, Timers timers) {
     this.broker = broker;
     this.slaves = slaves;
     this.gate = gate;
     this.brokerStore = brokerStore;
     this.fault = fault;
     this.clientSends = clientSends;
+    this.timers = timers;
     uncopiedTopics = new UncopiedTopics(broker.getTopicConfigManager(), brokerStore.queues);
   }
 
@@ -148,7 +152,7 @@ public final class ConsentHAService extends AutoSwitchHAService implements Role 
     // The slaves now compare their copies with this one.
     fault.clear();
     begin(masterEpoch);
-    ServiceProgress.startTimers(broker);
+    timers.startDelivering();
     return true;
   }
 

@@ -20,11 +20,17 @@ public final class LogTail {
   private final DefaultMessageStore store;
   private final Supplier<ServiceThread> dispatcher;
   private final LogReader log;
+  private volatile Runnable afterTruncation = () -> {};
 
   public LogTail(DefaultMessageStore store, Supplier<ServiceThread> dispatcher) {
     this.store = store;
     this.dispatcher = dispatcher;
     log = new LogReader(store);
+  }
+
+  /** The listener runs after each truncation that has shortened the log, before anything is appended. */
+  public void afterTruncation(Runnable listener) {
+    afterTruncation = listener;
   }
 
   public void truncate(long recordStart) throws IOException {
@@ -59,6 +65,7 @@ public final class LogTail {
   public void eraseUpTo(long formerEnd) throws IOException {
     long end = log.end();
     if (end >= formerEnd) return;
+    afterTruncation.run();
     // The truncation has deleted all later files.
     MappedFile last = store.getCommitLog().getMappedFileQueue().getLastMappedFile();
     if (last != null) {

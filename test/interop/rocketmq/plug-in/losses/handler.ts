@@ -106,6 +106,12 @@ export class Handler {
     this.#findings.expect(handled === sent, `never handled: ${sent - handled} of ${sent} ${what}`);
   }
 
+  expectOnce(batch: Batch, what: string): void {
+    const deliveries = this.#agent.gotBy(this.#name).filter(({ of }) => of === batch.name).length;
+    const repeated = deliveries - this.countOf(batch);
+    this.#findings.expect(repeated === 0, `handled again: ${repeated} of ${batch.count} ${what}`);
+  }
+
   expectNone(batch: Batch, what: string): void {
     const handled = this.countOf(batch);
     this.#findings.expect(handled === 0, `wrongly handled: ${handled} of ${batch.count} ${what}`);

@@ -38,6 +38,8 @@ export type Batch = {
   readonly delayLevel?: number;
   /** The wall-clock time at which the broker's timer delivers the messages. */
   readonly dueMs?: number;
+  /** Each message has an id, as it would from a stock producer. */
+  readonly hasIds?: boolean;
 };
 
 export const bodyText = (name: string, n: number): string => `${name} ${n} `;
@@ -66,6 +68,7 @@ const sendsOf = ({
   queue = 0,
   delayLevel,
   dueMs,
+  hasIds = false,
 }: Batch): Asked[] =>
   Array.from({ length: count }, (_, n) =>
     sendRequest({
@@ -76,6 +79,7 @@ const sendsOf = ({
       properties: new Map([
         ...(delayLevel === undefined ? [] : [['DELAY', String(delayLevel)] as const]),
         ...(dueMs === undefined ? [] : [['TIMER_DELIVER_MS', String(dueMs)] as const]),
+        ...(hasIds ? [['UNIQ_KEY', `${topic}-${name}-${n}`] as const] : []),
       ]),
       body: Buffer.from(bodyText(name, n).padEnd(bodyBytes)),
     }),
@@ -249,6 +253,11 @@ export async function awaitOffset(
 /** The time up to which the broker regards the timers as delivered. */
 export async function timerProgressMs(broker: Broker): Promise<number> {
   return Number((await ask(broker, ADMIN_REQUEST.getTimerCheckpoint)).body.readBigInt64BE());
+}
+
+/** The offset in the queue of timers up to which the broker, and also its master, have filed the timers. */
+export async function timerQueueOffset(broker: Broker): Promise<number> {
+  return Number((await ask(broker, ADMIN_REQUEST.getTimerCheckpoint)).body.readBigInt64BE(16));
 }
 
 /** How far the broker regards the delayed messages of each level as delivered. The text is only good for comparing. */
