@@ -60,6 +60,7 @@ const ALERTS_OF: Readonly<Record<string, readonly string[]>> = {
     'brokerCountsCopies',
     'brokerDropsSlaves',
     'plugInOutdated',
+    'brokerUnprotected',
     'minInSyncLowered',
     'knownFault',
   ],

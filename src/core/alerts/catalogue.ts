@@ -428,6 +428,15 @@ export const ALERTS = {
       'Replace the jar `pollux-rocketmq-broker` on the brokers that the alert names. If the master is among them, install the jar of 0.6.0 first, beginning with the slaves, or stop the set and replace all its jars.',
     page: 'guides/rocketmq-plug-in.md#replace-the-jar',
   },
+  brokerUnprotected: {
+    severity: 'warning',
+    subjects: ['brokerSet'],
+    meaning: 'A broker has a setting or a kind of topic under which the plug-in cannot protect messages',
+    remedy:
+      'Leave the settings and topics that the alert names, by the steps in the manual. Do that before you replace the jar, because the current one does not start with such a setting.',
+    page: 'guides/rocketmq-plug-in.md#what-it-refuses',
+    recheckMs: SAMPLING_MS,
+  },
   releaseUntested: {
     severity: 'notice',
     subjects: ['brokerSet'],

@@ -5,6 +5,7 @@
 
 import { sum } from '../primitives/lists.ts';
 import { dropsSlaves, type ReleaseNumber } from './releases.ts';
+import { NEEDED_DEFAULTS, TIERED_STORE } from './unprotected.ts';
 
 const PLUG_IN_CLASS = 'pollux.rocketmq.LosslessPlugIn';
 
@@ -55,16 +56,11 @@ const meansPlugIn = (name: string): boolean => /pollux|lossless/i.test(name);
 
 const otherPlugIns = (value: string): string[] => itemsOf(value, ',').filter((name) => !meansPlugIn(name));
 
-const WITH_PLUG_IN = { text: 'with the plug-in', holds: ({ hasPlugIn }: SetUp) => hasPlugIn };
+/** The list of a broker that runs pollux's plug-in, and all of these others that it may keep. */
+const withPlugInFirst = (value: string): string =>
+  [PLUG_IN_CLASS, ...otherPlugIns(value).filter((name) => name !== TIERED_STORE)].join(',');
 
-const DEFAULTS_THAT_PLUG_IN_NEEDS = {
-  duplicationEnable: false,
-  readUnCommitted: false,
-  popConsumerKVServiceEnable: false,
-  syncFromLastFile: false,
-  configManagerVersion: 'v1',
-  persistConsumerOffsetIncrementally: false,
-};
+const WITH_PLUG_IN = { text: 'with the plug-in', holds: ({ hasPlugIn }: SetUp) => hasPlugIn };
 
 /** The largest `minInSyncReplicas` that stops no writes which the set would otherwise take after a loss. */
 function affordableMinimum({ brokersByIdc, hasPlugIn, onShortage }: SetUp): number {
@@ -133,12 +129,12 @@ const REPLICATION: readonly Advice[] = [
     when: WITH_PLUG_IN,
     value: PLUG_IN_CLASS,
     also: {
-      text: 'other plug-ins after a comma',
-      holds: (value) => itemsOf(value, ',').join() === [PLUG_IN_CLASS, ...otherPlugIns(value)].join(),
+      text: 'other plug-ins after a comma, except for tiered storage',
+      holds: (value) => itemsOf(value, ',').join() === withPlugInFirst(value),
     },
-    correct: (value) => [PLUG_IN_CLASS, ...otherPlugIns(value)].join(','),
+    correct: withPlugInFirst,
     level: 'problem',
-    cost: 'Without the plug-in, a master that is cut off can acknowledge messages that are then lost. A broker that lists it after another plug-in does not start.',
+    cost: 'Without the plug-in, a master that is cut off can acknowledge messages that are then lost. A broker that lists it after another plug-in, or with tiered storage, does not start. Before you remove tiered storage, let consumers read what only that storage has.',
   },
   {
     name: 'messageStorePlugIn',
@@ -210,26 +206,17 @@ const REPLICATION: readonly Advice[] = [
     level: 'advice',
     cost: 'A slave keeps a dead connection to its master for this long, and replicates nothing meanwhile.',
   },
-  ...Object.entries(DEFAULTS_THAT_PLUG_IN_NEEDS).map(
-    ([name, value]): Advice => ({
+  ...NEEDED_DEFAULTS.map(
+    ({ name, value, harm }): Advice => ({
       name,
       fallback: value,
       when: WITH_PLUG_IN,
       value,
       use: 'unprinted',
       level: 'problem',
-      cost: 'The setting would bypass the plug-in, so the broker does not start.',
+      cost: `The broker does not start. ${harm}`,
     }),
   ),
-  {
-    name: 'enableLmq',
-    fallback: false,
-    when: WITH_PLUG_IN,
-    value: false,
-    use: 'unprinted',
-    level: 'advice',
-    cost: 'The plug-in does not replicate the consumer offsets of light message queues, so their consumers can repeat or skip messages after a failover.',
-  },
 ];
 
 /** Shorter than RocketMQ's defaults, with which brokers learn the nodes' decisions several seconds later. */

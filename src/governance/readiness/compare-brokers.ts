@@ -41,12 +41,16 @@ export type SetToCompare = {
 };
 type Compared = SetToCompare['brokers'][number];
 
+/** What a broker has although the plug-in cannot protect it. Each entry is a name as the alert shows it. */
+export type Unprotected = { readonly settings: readonly string[]; readonly topics: readonly string[] };
+
 export type BrokerContent = {
   readonly acl: Acl;
   /** The number of read queues of each topic. Like the next two fields, it is null if it could not be read. */
   readonly topics: ReadonlyMap<string, number> | null;
   readonly groups: ReadonlySet<string> | null;
   readonly diskShare: number | null;
+  readonly unprotected: Unprotected;
   /** The first request that the broker has refused, as a whole sentence. */
   readonly refusal: string | null;
 };

@@ -7,6 +7,7 @@ import { readBrokerConfig } from '../brokers/rocketmq/details/config.ts';
 import { readRuntimeInfo } from '../brokers/rocketmq/master-status.ts';
 import { type Connect, readGroups, readTopics } from '../brokers/rocketmq/requests.ts';
 import type { BrokerContent, BrokerReading } from './compare-brokers.ts';
+import { unprotectedAt } from './unprotected-alert.ts';
 
 /** `diskShare` is the last figure of a broker whose disk need not be read now, because that request is costly. */
 export type DiskOrder = 'read' | Pick<BrokerContent, 'diskShare'>;
@@ -19,7 +20,7 @@ async function readContent(broker: AdminConnection, disk: DiskOrder): Promise<Re
   const failures = [topics, groups].flatMap((read) => (read.ok ? [] : read.refusal));
   const unanswered = failures.find(({ code }) => code === 'brokerUnreachable');
   if (unanswered !== undefined) return { ok: false, refusal: unanswered };
-  const { acl } = config.value;
+  const { acl, settings } = config.value;
   const aclRefusal = acl.kind === 'unread' && acl.isRefused ? acl.why : null;
   return accepted({
     acl,
@@ -27,6 +28,7 @@ async function readContent(broker: AdminConnection, disk: DiskOrder): Promise<Re
     groups: groups.ok ? new Set(groups.value.keys()) : null,
     diskShare:
       disk === 'read' ? ((await readRuntimeInfo(broker)).usage?.disk?.usedShare ?? null) : disk.diskShare,
+    unprotected: unprotectedAt(settings, topics.ok ? topics.value : new Map()),
     refusal: aclRefusal ?? failures[0]?.message ?? null,
   });
 }

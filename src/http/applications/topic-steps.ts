@@ -4,6 +4,7 @@ import { z } from 'zod';
 import type { ApplicationChange, PlacedTopic } from '../../contract/applications.ts';
 import { newTopicNameSchema, rocketmqAttributesSchema } from '../../contract/rocketmq-topics.ts';
 import { topicDeclarationSchema } from '../../contract/topics.ts';
+import { checkTopicKind } from '../../core/broker-config/unprotected.ts';
 import { TOPIC_USES } from '../../core/primitives/applications.ts';
 import { KINDS, refuseOperation, whyNot } from '../../core/primitives/broker-kinds.ts';
 import { groupName, keyParts, topicName } from '../../core/primitives/identifiers.ts';
@@ -105,15 +106,17 @@ function wantedTopic(
 
 function checkOnSets(
   { state, cluster }: Planning,
-  { name, retention }: DeclaredTopicSettings,
+  { name, retention, traits }: DeclaredTopicSettings,
   held: DeclaredTopicSettings | null,
 ): Result<null> {
   if (retention !== undefined)
     return refused('invalidRequest', 'RocketMQ brokers have one retention for all their topics.', {
       field: 'retention',
     });
+  // The owner of such a topic that exists must still be able to apply the file, in order to leave the topic.
+  if (held === null) return checkTopicKind(name, traits.attributes);
   const sets = brokerSetsOf(state, cluster);
-  const foreign = groupsOf(held?.layout ?? []).find((set) => !sets.includes(set));
+  const foreign = groupsOf(held.layout).find((set) => !sets.includes(set));
   if (foreign === undefined) return accepted(null);
   const why = `RocketMQ topic ${name} has queues on ${foreign}, which is not in cluster ${cluster}. A topic's name is the same in all RocketMQ clusters of a tier.`;
   return refused('duplicateName', why, { field: 'name' });

@@ -2,6 +2,7 @@
 
 import { type AnswerOf, ENDPOINTS } from '../../contract/endpoints.ts';
 import type { RocketmqTopicAnswer } from '../../contract/rocketmq-topics.ts';
+import { checkTopicKind } from '../../core/broker-config/unprotected.ts';
 import { must } from '../../core/primitives/assert.ts';
 import { groupName, siteName } from '../../core/primitives/identifiers.ts';
 import { byText } from '../../core/primitives/lists.ts';
@@ -153,6 +154,8 @@ export const rocketmqTopicAdd = serveBody(
     const state = ports.nodeApi.state();
     const allowed = checkMayCreate(state, `topic ${topic.name}`);
     if (!allowed.ok) return allowed;
+    const kind = checkTopicKind(topic.name, topic.attributes);
+    if (!kind.ok) return kind;
     const queues = knownQueues(state, topic.queues);
     if (!queues.ok) return queues;
     const isUntouched =

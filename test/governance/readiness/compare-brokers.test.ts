@@ -25,6 +25,7 @@ const read = (users: Record<string, AclUser>, content: Partial<BrokerContent> = 
   topics: new Map([['orders', 4]]),
   groups: new Set(['billing']),
   diskShare: 0.5,
+  unprotected: { settings: [], topics: [] },
   refusal: null,
   ...content,
 });

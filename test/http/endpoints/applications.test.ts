@@ -138,6 +138,16 @@ describe('POST /v1/applications', () => {
     );
   });
 
+  it('refuses a new RocketMQ topic of a kind that the plug-in cannot protect', async () => {
+    const { node, refusal } = await open();
+    must(node.apply(registration(1)));
+    const [{ cluster = '' } = {}] = node.store.namedSets.values();
+    const topics = [{ name: 'TopicB', queues: { 'broker-a': 2 }, attributes: { 'queue.type': 'BatchCQ' } }];
+    const body = { application: { ...HEAD, topics } };
+    const { message } = await refusal('invalidRequest', `${PATH}?cluster=${cluster}`, { body });
+    assert.match(message, /with queue\.type=BatchCQ\. Declare TopicB without/);
+  });
+
   it('fails again while the masters of RocketMQ have not taken what is stored', async () => {
     let atMasters: Result<null> = refused('timedOut', 'broker-a refuses.');
     const { node, apply } = await open({ ...IDLE_GOVERNANCE, reconcile: async () => atMasters });

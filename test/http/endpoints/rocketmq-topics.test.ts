@@ -35,6 +35,18 @@ describe('GET /v1/rocketmq-topics', () => {
   });
 });
 
+describe('POST /v1/rocketmq-topics', () => {
+  it('refuses a compaction topic and a batch queue', async () => {
+    const { refusal } = await openWithTopics();
+    const queues = [{ set: 'broker-a', readQueues: 1, writeQueues: 1 }];
+    for (const attributes of [{ 'cleanup.policy': 'COMPACTION' }, { 'queue.type': 'BatchCQ' }]) {
+      const body = { name: 'prices', queues, attributes };
+      const { message } = await refusal('invalidRequest', '/v1/rocketmq-topics', { body });
+      assert.match(message, /^A failover can lose the messages of a topic with/);
+    }
+  });
+});
+
 describe('GET /v1/rocketmq-topics/:topic/route', () => {
   it("gives each IDC the route of its clients, by the topic's rule", async () => {
     const { ask, refusal } = await openWithTopics();

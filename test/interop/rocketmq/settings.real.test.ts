@@ -4,6 +4,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Advice, adviceFor, type SetUp } from '../../../src/core/broker-config/advised.ts';
+import { NEEDED_DEFAULTS } from '../../../src/core/broker-config/unprotected.ts';
 import { must } from '../../../src/core/primitives/assert.ts';
 import { connectorOf } from '../../../src/governance/brokers/rocketmq/requests.ts';
 import { DETAIL_LIMITS } from '../../../src/governance/topics/details.ts';
@@ -187,7 +188,12 @@ function wrongValueOf({ value }: Advice, { nameServers }: RocketmqGround): strin
 }
 
 async function spoilSettings(ground: RocketmqGround, { slave }: Pair, progress: Progress): Promise<void> {
-  const checked = adviceFor(SET_UP).filter(({ use }) => use !== 'unchecked');
+  const isRefused = ({ name }: Advice): boolean => NEEDED_DEFAULTS.some((needed) => needed.name === name);
+  for (const advice of adviceFor(SET_UP).filter(isRefused)) {
+    const change = updateConfig(slave, { [advice.name]: wrongValueOf(advice, ground) });
+    await assert.rejects(change, new RegExp(`needs ${advice.name}=`));
+  }
+  const checked = adviceFor(SET_UP).filter((advice) => advice.use !== 'unchecked' && !isRefused(advice));
   // The plug-in withdraws its mark without this setting, and the advice for the others would change with it.
   const endsPlugIn = ({ name }: Advice): boolean => name === 'allAckInSyncStateSet';
   await updateConfig(slave, { flushDiskType: 'SYNC_FLUSH' });

@@ -100,6 +100,8 @@ export class AdminBroker {
   useServerSideResetOffset = true;
   minInSyncReplicas = 1;
   transactionTimeOut = '6000';
+  /** Lines that end its answer about its settings. */
+  furtherSettings = '';
   /** As release 5.5.0 has. */
   hasPullOffsets = false;
   /** The id that it tells when it is asked for its epochs, which is 0 for a master. With null, it refuses that question. */
@@ -173,7 +175,7 @@ export class AdminBroker {
         });
       case ADMIN_REQUEST.getBrokerConfig:
         return ok(
-          `autoCreateTopicEnable=${this.createsTopics}\nbrokerName=${this.name}\nminInSyncReplicas=${this.minInSyncReplicas}\ntimerWheelEnable=${this.timers !== null}\ntransactionTimeOut=${this.transactionTimeOut}\nuseServerSideResetOffset=${this.useServerSideResetOffset}\n`,
+          `autoCreateTopicEnable=${this.createsTopics}\nbrokerName=${this.name}\nminInSyncReplicas=${this.minInSyncReplicas}\ntimerWheelEnable=${this.timers !== null}\ntransactionTimeOut=${this.transactionTimeOut}\nuseServerSideResetOffset=${this.useServerSideResetOffset}\n${this.furtherSettings}`,
         );
       case ADMIN_REQUEST.updateBrokerConfig:
         this.transactionTimeOut =

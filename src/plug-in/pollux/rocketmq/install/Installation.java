@@ -14,6 +14,7 @@ import org.apache.rocketmq.store.config.BrokerRole;
 import org.apache.rocketmq.store.hook.PutMessageHook;
 import org.apache.rocketmq.store.plugin.MessageStorePluginContext;
 import pollux.rocketmq.answers.ConfirmedAnswers;
+import pollux.rocketmq.answers.RefusedRequests;
 import pollux.rocketmq.answers.TopicDeletion;
 import pollux.rocketmq.comparison.MasterComparison;
 import pollux.rocketmq.comparison.OwnFault;
@@ -162,6 +163,7 @@ public final class Installation implements BrokerAttachedPlugin {
     new ConsumerPositions(broker, replication, offsets, brokerStore).install();
     GroupMembers.installIn(broker);
     topicDeletion.install();
+    new RefusedRequests().installIn(broker);
     new RollbackCheck(broker).install();
     clientSends.installIn(broker);
     status.installIn(broker);

@@ -75,8 +75,10 @@ public final class MetadataCopier extends SlaveLoop {
   }
 
   private void copyIfChanged(String versionOfMaster) throws Exception {
-    // RocketMQ's own copy changes this slave's version, and may have replaced the topics with older ones that were on their way.
-    String version = versionOfMaster + " " + broker.getTopicConfigManager().getDataVersion();
+    // RocketMQ's own copy changes this slave's versions. It may have brought older tables that were on their way, and in 5.5 it
+    // drops the last topic or group if that is alone on its page.
+    String version = versionOfMaster + " " + broker.getTopicConfigManager().getDataVersion() + " "
+        + broker.getSubscriptionGroupManager().getDataVersion();
     if (version.equals(copiedVersion)) return;
     RemotingCommand request = master.newRequest();
     request.addExtField(WANTS_METADATA, "true");

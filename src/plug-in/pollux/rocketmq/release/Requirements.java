@@ -2,6 +2,7 @@ package pollux.rocketmq.release;
 
 import java.io.IOException;
 import java.util.Arrays;
+import java.util.Optional;
 import java.util.Properties;
 import java.util.regex.Pattern;
 import org.apache.rocketmq.broker.BrokerController;
@@ -22,6 +23,7 @@ public final class Requirements {
   private static final Pattern RELEASES_WITH_STALE_EPOCH = Pattern.compile("5\\.[1-3]\\.\\d+");
   /** They drop a POP message that was stored after its fetch began; see {@code RedeliveryBridge}. */
   private static final Pattern RELEASES_THAT_DROP_POP_MESSAGES = Pattern.compile("5\\.[12]\\.\\d+");
+  private static final String PROXY_MAIN_CLASS = "org.apache.rocketmq.proxy.ProxyStartup";
 
   private Requirements() {}
 
@@ -65,23 +67,27 @@ public final class Requirements {
     if (broker.getBrokerConfig().isInBrokerContainer()) {
       throw refusal("does not run in a BrokerContainer. Give this broker a process of its own.");
     }
+    if (isStartedByProxy()) {
+      throw refusal("does not run inside a proxy. Start the broker by itself, and the proxy in cluster mode.");
+    }
+    if (broker.getBrokerConfig().getMessageStorePlugIn().contains(UnprotectedSettings.TIERED_STORE)) {
+      throw refusal("does not run with tiered storage, which messageStorePlugIn names. " + UnprotectedSettings.READ_FIRST);
+    }
     Properties settings = MixAll.object2Properties(broker.getBrokerConfig());
     settings.putAll(MixAll.object2Properties(broker.getMessageStoreConfig()));
     require(settings, "enableControllerMode", "true");
     require(settings, "allAckInSyncStateSet", "true");
-    require(settings, "duplicationEnable", "false");
-    require(settings, "readUnCommitted", "false");
-    // The first keeps unacknowledged POP messages in a database that no slave copies. The second lets a member lack the backlog.
-    require(settings, "popConsumerKVServiceEnable", "false");
-    require(settings, "syncFromLastFile", "false");
-    // With either, the broker stores only committed offsets, and a restart would undo the plug-in's corrections of its table.
-    require(settings, "configManagerVersion", "v1");
-    require(settings, "persistConsumerOffsetIncrementally", "false");
+    Optional<String> correction = UnprotectedSettings.firstCorrection(settings);
+    if (correction.isPresent()) throw refusal("needs " + correction.get() + " in broker.conf. " + UnprotectedSettings.READ_FIRST);
   }
 
-  /** A setting that this release does not have is accepted. */
+  /** A proxy in local mode calls the broker's processors directly, and so bypasses the plug-in's code in front of them. */
+  private static boolean isStartedByProxy() {
+    return Arrays.stream(new Throwable().getStackTrace()).anyMatch(caller -> caller.getClassName().equals(PROXY_MAIN_CLASS));
+  }
+
   private static void require(Properties settings, String name, String value) {
-    if (settings.getProperty(name, value).equals(value)) return;
+    if (value.equals(settings.getProperty(name))) return;
     throw refusal("needs " + name + "=" + value + ". Set that in broker.conf.");
   }
 

@@ -3,6 +3,7 @@ package pollux.rocketmq.role;
 import org.apache.rocketmq.broker.BrokerController;
 import pollux.rocketmq.comparison.OwnFault;
 import pollux.rocketmq.comparison.SlaveComparison;
+import pollux.rocketmq.metadata.FirstTopics;
 import pollux.rocketmq.metadata.MetadataCopier;
 import pollux.rocketmq.metadata.UncopiedTopics;
 import pollux.rocketmq.peers.MasterClient;
@@ -13,23 +14,27 @@ import pollux.rocketmq.transfer.GuardedHAClient;
 /** What a slave does beside copying the log, while it follows one master in one epoch. */
 public final class Following {
   public final OffsetCopier offsets;
+  private final FirstTopics firstTopics;
   private final MetadataCopier metadata;
   private final SlaveComparison comparison;
 
   Following(MasterClient master, BrokerController broker, BrokerStore store, GuardedHAClient client, OwnFault fault, UncopiedTopics uncopiedTopics) {
     offsets = new OffsetCopier(broker, master, store.log::end);
+    firstTopics = new FirstTopics(broker.getTopicConfigManager(), master, client);
     metadata = new MetadataCopier(broker, master, offsets, uncopiedTopics);
     comparison = new SlaveComparison(master, store, client, fault, () -> offsets.hasCopiedAll() && metadata.hasCopied());
   }
 
   void start() {
     offsets.start();
+    firstTopics.start();
     metadata.start();
     comparison.start();
   }
 
   void stop() {
     offsets.stop();
+    firstTopics.stop();
     metadata.stop();
     comparison.stop();
   }

@@ -30,6 +30,7 @@ public final class GuardedHAClient extends AutoSwitchHAClient {
   private final AtomicReference<Runnable> dueRepair = new AtomicReference<>();
   private long logEndBeforeHandshake;
   private volatile long handshakes;
+  private volatile boolean mayFillEmptyLog;
   private long youngUntilMs = Long.MIN_VALUE;
 
   public GuardedHAClient(AutoSwitchHAService service, EpochFileCache epochFile, Long brokerId, BrokerStore store) throws IOException {
@@ -76,6 +77,19 @@ public final class GuardedHAClient extends AutoSwitchHAClient {
     epochFile.truncateSuffixByOffset(recordStart);
   }
 
+  /** A slave with an empty log does not connect before {@code FirstTopics} has ended. */
+  @OwnMethod
+  public boolean awaitsTopics() {
+    return !mayFillEmptyLog && store.log.end() == 0;
+  }
+
+  @OwnMethod
+  public void stopAwaitingTopics() {
+    boolean wasWaiting = awaitsTopics();
+    mayFillEmptyLog = true;
+    if (wasWaiting) wakeup();
+  }
+
   @Override
   public boolean connectMaster() throws IOException {
     closeMaster();
@@ -87,7 +101,7 @@ public final class GuardedHAClient extends AutoSwitchHAClient {
     store.tail.removeInvalidTail();
     epochFile.truncateSuffixByOffset(store.log.end());
     logEndBeforeHandshake = store.log.end();
-    return !isStopped() && super.connectMaster();
+    return !isStopped() && !awaitsTopics() && super.connectMaster();
   }
 
   /**
