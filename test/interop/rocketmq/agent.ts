@@ -14,6 +14,9 @@ import { javaLine } from './java-process.ts';
 
 const KEPT_ERROR_BYTES = 4_000;
 
+/** These properties give an agent's consumers RocketMQ's own period between two rebalances. */
+export const DEFAULT_REBALANCE: Settings = { 'rocketmq.client.rebalance.waitInterval': 20_000 };
+
 const sentSchema = z.object({
   sent: z.string(),
   n: z.int(),

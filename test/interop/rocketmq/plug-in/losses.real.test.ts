@@ -7,6 +7,8 @@ import { SHARED_CHECKPOINT_KEY } from './losses/checkpoint-keys.ts';
 import { DAMAGED_MASTER, FAULTY_SLAVE, ON_THREE_BROKERS, RETURNING_SLAVE } from './losses/comparisons.ts';
 import { EPOCH_FILES, LOST_EPOCHS } from './losses/epoch-files.ts';
 import { FULL_DISKS, TIMERS_ON_FULL_DISK } from './losses/full-disk.ts';
+import { OLD_CONSUMER } from './losses/old-consumer.ts';
+import { OTHER_LIBRARIES } from './losses/other-libraries.ts';
 import { POSITIONS, PROMPT_EXPIRY, UNCONFIRMED_GROUP } from './losses/positions.ts';
 import {
   BLOCKED_SUCCESSOR,
@@ -90,6 +92,7 @@ const ALWAYS_RUN = [
   STORED_DURING_POP,
   SHARED_CHECKPOINT_KEY,
   UNCONFIRMED_GROUP,
+  OTHER_LIBRARIES,
   REPLACED_IN_PADDING,
   LOST_EPOCHS,
   ...FAULTY_SLAVE,
@@ -113,6 +116,8 @@ testRows(
       ...queuesBehind('files'),
       LOCKED_STORE,
       UNCONFIRMED_GROUP,
+      OTHER_LIBRARIES,
+      OLD_CONSUMER,
       LOST_EPOCHS,
       ...FAULTY_SLAVE,
       RETURNING_SLAVE,

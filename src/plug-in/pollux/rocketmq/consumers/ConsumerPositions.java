@@ -1,21 +1,27 @@
 package pollux.rocketmq.consumers;
 
 import io.netty.channel.ChannelHandlerContext;
+import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.Semaphore;
 import org.apache.rocketmq.broker.BrokerController;
+import org.apache.rocketmq.common.MixAll;
+import org.apache.rocketmq.common.sysflag.PullSysFlag;
 import org.apache.rocketmq.remoting.netty.RequestTask;
 import org.apache.rocketmq.remoting.protocol.RemotingCommand;
 import org.apache.rocketmq.remoting.protocol.RequestCode;
+import org.apache.rocketmq.remoting.protocol.ResponseCode;
+import org.apache.rocketmq.remoting.protocol.header.PullMessageResponseHeader;
 import org.apache.rocketmq.store.PutMessageStatus;
 import pollux.rocketmq.membership.MasterEpoch;
 import pollux.rocketmq.progress.OffsetFeed;
+import pollux.rocketmq.requests.ClientLibrary;
 import pollux.rocketmq.requests.HeldAnswer;
 import pollux.rocketmq.requests.Processors;
-import pollux.rocketmq.role.Following;
 import pollux.rocketmq.role.Role;
 import pollux.rocketmq.store.BrokerStore;
+import pollux.rocketmq.store.QueueEntries;
 
 /**
  * Applies {@link FirstOffsets} and {@link StalePositions} to the requests with which consumers read and commit at a master.
@@ -31,31 +37,24 @@ public final class ConsumerPositions {
   private final BrokerController broker;
   private final Role role;
   private final OffsetFeed offsets;
+  private final BrokerStore store;
   private final UncopiedOffsets uncopied = new UncopiedOffsets();
   private final FirstOffsets firstOffsets;
-  private final StalePositions stalePositions;
+  private final StalePositions stalePositions = new StalePositions();
   private final Semaphore deferrals = new Semaphore(MAX_DEFERRED_REQUESTS);
 
   public ConsumerPositions(BrokerController broker, Role role, OffsetFeed offsets, BrokerStore store) {
     this.broker = broker;
     this.role = role;
     this.offsets = offsets;
+    this.store = store;
     firstOffsets = new FirstOffsets(broker, store, uncopied);
-    stalePositions = new StalePositions(store);
   }
 
   public void install() {
     Processors.intercept(broker, this::pull, RequestCode.PULL_MESSAGE, RequestCode.LITE_PULL_MESSAGE);
     Processors.intercept(broker, this::pop, RequestCode.POP_MESSAGE);
     Processors.intercept(broker, this::commit, RequestCode.UPDATE_CONSUMER_OFFSET);
-    Processors.intercept(broker, this::query, RequestCode.QUERY_CONSUMER_OFFSET);
-  }
-
-  /** A consumer asks a slave while its route has no master. A returning broker may still have the offsets of a deleted topic. */
-  private RemotingCommand query(ChannelHandlerContext connection, RemotingCommand request, Processors.Stock stock) throws Exception {
-    Following following = role.following();
-    boolean isCurrent = role.masterEpoch() != null || (following != null && !following.offsets.awaitsFirstCopy());
-    return isCurrent ? stock.processor.processRequest(connection, request) : HeldAnswer.refusal("This broker has not copied its master's offsets yet.");
   }
 
   private RemotingCommand pull(ChannelHandlerContext connection, RemotingCommand request, Processors.Stock stock) throws Exception {
@@ -64,10 +63,33 @@ public final class ConsumerPositions {
     ConsumerRequest pull = epoch == null ? null : ConsumerRequest.of(broker, request);
     if (pull == null || pull.queueId < 0) return stock.processor.processRequest(connection, request);
     if (!epoch.cleanlinessKnown.isDone() && defer(epoch.cleanlinessKnown, connection, request, stock, this::pull)) return null;
-    RemotingCommand moved = stalePositions.checkPull(epoch, connection.channel(), pull);
-    if (moved != null) return moved;
+    GroupQueue queue = new RequestedQueue(pull, store, epoch);
+    OptionalLong validPosition = stalePositions.checkPull(connection.channel(), queue, Processors.numberOf(request, "queueOffset"));
+    if (validPosition.isPresent()) return movedTo(validPosition.getAsLong(), queue.entries());
+    removeStaleCommit(connection, request, queue);
     if (firstOffsets.commitForPull(pull)) return repeatAfterCopy(epoch, connection, request, stock, this::pull);
     return stock.processor.processRequest(connection, request);
+  }
+
+  private static RemotingCommand movedTo(long position, QueueEntries entries) {
+    RemotingCommand answer = RemotingCommand.createResponseCommand(PullMessageResponseHeader.class);
+    answer.setCode(ResponseCode.PULL_OFFSET_MOVED);
+    answer.setRemark("pollux: this position may count messages that the queue no longer has.");
+    PullMessageResponseHeader header = (PullMessageResponseHeader) answer.readCustomHeader();
+    header.setNextBeginOffset(position);
+    header.setMinOffset(entries.firstIndex());
+    header.setMaxOffset(entries.endIndex());
+    header.setSuggestWhichBrokerId(MixAll.MASTER_ID);
+    return answer;
+  }
+
+  /** A pull can carry a commit. That of a C++ consumer which was sent back can be higher than the pull's own position. */
+  private void removeStaleCommit(ChannelHandlerContext connection, RemotingCommand pull, GroupQueue queue) {
+    int flags = (int) Processors.numberOf(pull, "sysFlag");
+    if (flags < 0 || !PullSysFlag.hasCommitOffsetFlag(flags)) return;
+    long offset = Processors.numberOf(pull, "commitOffset");
+    if (offset <= Processors.numberOf(pull, "queueOffset") && stalePositions.admitsCommit(connection.channel(), queue, offset)) return;
+    pull.addExtField("sysFlag", String.valueOf(PullSysFlag.clearCommitOffsetFlag(flags)));
   }
 
   private RemotingCommand pop(ChannelHandlerContext connection, RemotingCommand request, Processors.Stock stock) throws Exception {
@@ -82,10 +104,12 @@ public final class ConsumerPositions {
   /** Consumers commit without asking for an answer. An operator's tool asks for one, and may set any offset. */
   private RemotingCommand commit(ChannelHandlerContext connection, RemotingCommand request, Processors.Stock stock) throws Exception {
     MasterEpoch epoch = role.masterEpoch();
-    ConsumerRequest commit = epoch == null || !request.isOnewayRPC() ? null : ConsumerRequest.of(broker, request);
+    ConsumerRequest commit = epoch == null || !ClientLibrary.awaitsNoAnswerToCommit(request) ? null : ConsumerRequest.of(broker, request);
     if (commit == null || commit.queueId < 0) return stock.processor.processRequest(connection, request);
     if (!epoch.cleanlinessKnown.isDone() && defer(epoch.cleanlinessKnown, connection, request, stock, this::commit)) return null;
-    return stalePositions.isStaleCommit(epoch, connection.channel(), commit) ? null : stock.processor.processRequest(connection, request);
+    GroupQueue queue = new RequestedQueue(commit, store, epoch);
+    boolean isAdmitted = stalePositions.admitsCommit(connection.channel(), queue, Processors.numberOf(request, "commitOffset"));
+    return isAdmitted ? stock.processor.processRequest(connection, request) : null;
   }
 
   /**

@@ -4,14 +4,8 @@ import io.netty.channel.Channel;
 import io.netty.util.AttributeKey;
 import java.net.InetSocketAddress;
 import java.util.Map;
+import java.util.OptionalLong;
 import java.util.concurrent.ConcurrentHashMap;
-import org.apache.rocketmq.common.MixAll;
-import org.apache.rocketmq.remoting.protocol.RemotingCommand;
-import org.apache.rocketmq.remoting.protocol.ResponseCode;
-import org.apache.rocketmq.remoting.protocol.header.PullMessageResponseHeader;
-import pollux.rocketmq.membership.MasterEpoch;
-import pollux.rocketmq.requests.Processors;
-import pollux.rocketmq.store.BrokerStore;
 import pollux.rocketmq.store.DeletedTopics.Deletion;
 import pollux.rocketmq.store.QueueEntries;
 
@@ -24,105 +18,97 @@ import pollux.rocketmq.store.QueueEntries;
  */
 final class StalePositions {
   /** A running consumer pulls again well within this time after a deleted topic has got its first new message. */
-  private static final long DELETION_COUNTS_MS = 600_000;
-  /** Beyond this many queues, a connection is checked again, and so are all hosts. */
+  static final long DELETION_COUNTS_MS = 600_000;
+  /** A map below that has reached this size is emptied. Its consumers are then checked again. */
   private static final int MAX_CHECKED_QUEUES = 100_000;
   /** The queues in which a connection has begun at a valid position. Each value names the epoch and the deletion of that check. */
   private static final AttributeKey<Map<String, String>> CHECKED = AttributeKey.valueOf("polluxCheckedPositions");
 
-  /** The same for each client's host. A client can commit at the broker's second port, on a connection that never pulls. */
+  /** Like {@link #CHECKED}, but by the client's host, because a client can commit at the broker's second port, where it never pulls. */
   private final Map<String, String> checkedByHost = new ConcurrentHashMap<>();
-  private final BrokerStore store;
+  /**
+   * The position from which a host's consumer was sent back, until that host has committed another one. A C++ or lite pull consumer
+   * reads from its new position at once, but goes on committing the former one until it has finished a message.
+   */
+  private final Map<String, Long> formerPositions = new ConcurrentHashMap<>();
 
-  StalePositions(BrokerStore store) {
-    this.store = store;
+  /** Returns the position to which the consumer has to move, or nothing if the pull may be served. */
+  OptionalLong checkPull(Channel connection, GroupQueue queue, long position) {
+    if (hasLostPosition(queue, position)) return OptionalLong.of(highestValidPosition(queue));
+    String cause = causeOfCheck(queue);
+    boolean needsCheck = cause != null && !cause.equals(checkedOf(connection).get(queue.key()));
+    if (isBeyondQueueEnd(queue, position) || (needsCheck && position > highestValidPosition(queue))) {
+      if (needsCheck) note(formerPositions, hostKeyOf(connection, queue), position);
+      return OptionalLong.of(highestValidPosition(queue));
+    }
+    if (needsCheck) {
+      note(checkedOf(connection), queue.key(), cause);
+      note(checkedByHost, hostKeyOf(connection, queue), cause);
+    }
+    return OptionalLong.empty();
   }
 
-  /** Returns the answer that moves the consumer back, or null if the pull may be served. */
-  RemotingCommand checkPull(MasterEpoch epoch, Channel connection, ConsumerRequest pull) {
-    if (isBeyondQueueEnd(pull, "queueOffset")) return movedTo(highestValidPosition(pull), pull);
-    String cause = causeOfCheck(epoch, pull);
-    if (cause == null) return null;
-    if (connection.attr(CHECKED).get() == null) connection.attr(CHECKED).setIfAbsent(new ConcurrentHashMap<>());
-    Map<String, String> checked = connection.attr(CHECKED).get();
-    if (cause.equals(checked.get(keyOf(pull)))) return null;
-    long limit = highestValidPosition(pull);
-    // The pull can carry a commit too, but that is never higher than its position.
-    if (Processors.numberOf(pull.command, "queueOffset") > limit) return movedTo(limit, pull);
-    note(checked, keyOf(pull), cause);
-    note(checkedByHost, hostOf(connection) + keyOf(pull), cause);
-    return null;
+  /** Returns whether the master may store this offset. A negative one would take the group's offset away. */
+  boolean admitsCommit(Channel connection, GroupQueue queue, long offset) {
+    if (offset < 0 || isBeyondQueueEnd(queue, offset)) return false;
+    String cause = causeOfCheck(queue);
+    if (cause == null) return true;
+    String hostKey = hostKeyOf(connection, queue);
+    boolean isChecked = cause.equals(checkedByHost.get(hostKey)) || cause.equals(checkedOf(connection).get(queue.key()));
+    boolean mayBeStale = !isChecked || Long.valueOf(offset).equals(formerPositions.get(hostKey));
+    if (mayBeStale && offset > highestValidPosition(queue)) return false;
+    formerPositions.remove(hostKey);
+    return true;
+  }
+
+  /** An orderly consumer of Java 4.x pulls at -1 after its query for the offset has timed out. RocketMQ would move it to the queue's start. */
+  private static boolean hasLostPosition(GroupQueue queue, long position) {
+    return position < 0 && queue.committedOffset() >= 0 && queue.isOfApplication();
   }
 
   /**
    * A slave's dispatcher can be ahead of its master's, so a consumer can come from there with such a position. RocketMQ would
    * move the consumer to the queue's end, and the consumer would commit that offset and drop its unfinished messages.
    */
-  private boolean isBeyondQueueEnd(ConsumerRequest request, String positionField) {
-    long end = store.queues.entriesOf(request.queue()).endIndex();
+  private static boolean isBeyondQueueEnd(GroupQueue queue, long position) {
+    long end = queue.entries().endIndex();
     // The end is also 0 for a queue that the store has not opened yet. If it really is empty, RocketMQ's own answer is right.
-    return end > 0 && Processors.numberOf(request.command, positionField) > end && isOfApplication(request);
+    return end > 0 && position > end && queue.isOfApplication();
   }
 
-  boolean isStaleCommit(MasterEpoch epoch, Channel connection, ConsumerRequest commit) {
-    if (isBeyondQueueEnd(commit, "commitOffset")) return true;
-    String cause = causeOfCheck(epoch, commit);
-    if (cause == null || cause.equals(checkedByHost.get(hostOf(connection) + keyOf(commit)))) return false;
-    Map<String, String> checked = connection.attr(CHECKED).get();
-    if (checked != null && cause.equals(checked.get(keyOf(commit)))) return false;
-    return Processors.numberOf(commit.command, "commitOffset") > highestValidPosition(commit);
+  /** Names the epoch and the topic's last deletion. Null if the positions in this queue need no check. */
+  private static String causeOfCheck(GroupQueue queue) {
+    Deletion deletion = recentDeletionOf(queue);
+    if (!queue.isEpochUnclean() && deletion == null) return null;
+    if (!queue.isOfApplication()) return null;
+    return queue.epoch() + "/" + (deletion == null ? "" : deletion.logOffset);
   }
 
-  private static void note(Map<String, String> checked, String key, String cause) {
-    if (checked.size() >= MAX_CHECKED_QUEUES) checked.clear();
-    checked.put(key, cause);
-  }
-
-  private static String hostOf(Channel connection) {
-    return ((InetSocketAddress) connection.remoteAddress()).getAddress().getHostAddress() + " ";
-  }
-
-  /** Names the epoch and the topic's last deletion. Null if this request's position needs no check. */
-  private String causeOfCheck(MasterEpoch epoch, ConsumerRequest request) {
-    Deletion deletion = recentDeletionOf(request);
-    if (!epoch.isUnclean() && deletion == null) return null;
-    if (!isOfApplication(request)) return null;
-    return epoch.number + "/" + (deletion == null ? "" : deletion.logOffset);
-  }
-
-  /** Whether the request's group is an application's, whose committed offset says what it has finished. */
-  private static boolean isOfApplication(ConsumerRequest request) {
-    return !request.isBroadcasting() && !MixAll.isSysConsumerGroup(request.group) && !MixAll.TOOLS_CONSUMER_GROUP.equals(request.group);
-  }
-
-  private Deletion recentDeletionOf(ConsumerRequest request) {
-    Deletion deletion = store.deletedTopics.lastDeletionOf(request.topic.getTopicName());
+  private static Deletion recentDeletionOf(GroupQueue queue) {
+    Deletion deletion = queue.lastDeletion();
     Long reusedAtWallMs = deletion == null ? null : deletion.reusedAtWallMs;
     return reusedAtWallMs == null || System.currentTimeMillis() - reusedAtWallMs < DELETION_COUNTS_MS ? deletion : null;
   }
 
   /** A group without an offset is new, and may begin anywhere, unless the topic's deletion has removed its offset. */
-  private long highestValidPosition(ConsumerRequest request) {
-    QueueEntries entries = store.queues.entriesOf(request.queue());
-    long committed = request.committedOffset(request.queueId);
+  private static long highestValidPosition(GroupQueue queue) {
+    QueueEntries entries = queue.entries();
+    long committed = queue.committedOffset();
     if (committed >= 0) return Math.max(entries.firstIndex(), Math.min(committed, entries.endIndex()));
-    return recentDeletionOf(request) == null ? entries.endIndex() : entries.firstIndex();
+    return recentDeletionOf(queue) == null ? entries.endIndex() : entries.firstIndex();
   }
 
-  private static String keyOf(ConsumerRequest request) {
-    return request.keyOf(request.queueId);
+  private static Map<String, String> checkedOf(Channel connection) {
+    if (connection.attr(CHECKED).get() == null) connection.attr(CHECKED).setIfAbsent(new ConcurrentHashMap<>());
+    return connection.attr(CHECKED).get();
   }
 
-  private RemotingCommand movedTo(long position, ConsumerRequest pull) {
-    QueueEntries entries = store.queues.entriesOf(pull.queue());
-    RemotingCommand answer = RemotingCommand.createResponseCommand(PullMessageResponseHeader.class);
-    answer.setCode(ResponseCode.PULL_OFFSET_MOVED);
-    answer.setRemark("pollux: this position may count messages that the queue no longer has.");
-    PullMessageResponseHeader header = (PullMessageResponseHeader) answer.readCustomHeader();
-    header.setNextBeginOffset(position);
-    header.setMinOffset(entries.firstIndex());
-    header.setMaxOffset(entries.endIndex());
-    header.setSuggestWhichBrokerId(MixAll.MASTER_ID);
-    return answer;
+  private static String hostKeyOf(Channel connection, GroupQueue queue) {
+    return ((InetSocketAddress) connection.remoteAddress()).getAddress().getHostAddress() + " " + queue.key();
+  }
+
+  private static <V> void note(Map<String, V> known, String key, V value) {
+    if (known.size() >= MAX_CHECKED_QUEUES) known.clear();
+    known.put(key, value);
   }
 }

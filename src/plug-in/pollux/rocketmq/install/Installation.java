@@ -21,6 +21,8 @@ import pollux.rocketmq.comparison.OwnFault;
 import pollux.rocketmq.comparison.ReadCheck;
 import pollux.rocketmq.consumers.ConsumerPositions;
 import pollux.rocketmq.consumers.GroupMembers;
+import pollux.rocketmq.consumers.OffsetQueries;
+import pollux.rocketmq.consumers.RefusedRetries;
 import pollux.rocketmq.membership.SlaveConnections;
 import pollux.rocketmq.metadata.MetadataFeed;
 import pollux.rocketmq.progress.OffsetFeed;
@@ -161,6 +163,9 @@ public final class Installation implements BrokerAttachedPlugin {
   private void interceptRequests() {
     new ConfirmedAnswers(replication, offsets, comparison, metadata).installIn(broker);
     new ConsumerPositions(broker, replication, offsets, brokerStore).install();
+    new OffsetQueries(broker, replication).install();
+    // It is installed after ConfirmedAnswers, so that it runs first and sees the retries that the broker rejects.
+    new RefusedRetries().installIn(broker);
     GroupMembers.installIn(broker);
     topicDeletion.install();
     new RefusedRequests().installIn(broker);

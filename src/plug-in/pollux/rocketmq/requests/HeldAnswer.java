@@ -14,11 +14,13 @@ public final class HeldAnswer {
   private final ChannelHandlerContext connection;
   private final int requestId;
   private final boolean isOneWay;
+  private final boolean hidesErrors;
 
   public HeldAnswer(ChannelHandlerContext connection, RemotingCommand request) {
     this.connection = connection;
     requestId = request.getOpaque();
     isOneWay = request.isOnewayRPC();
+    hidesErrors = ClientLibrary.takesAnyAnswerForSuccess(request);
   }
 
   /** Sends {@code answer} once the slaves have confirmed, and otherwise refuses with {@code reason}. */
@@ -38,7 +40,7 @@ public final class HeldAnswer {
   }
 
   public void send(RemotingCommand answer) {
-    if (isOneWay) return;
+    if (isOneWay || (hidesErrors && answer.getCode() != ResponseCode.SUCCESS)) return;
     answer.setOpaque(requestId);
     answer.markResponseType();
     connection.writeAndFlush(answer);

@@ -22,8 +22,13 @@ public final class Processors {
   }
 
   public interface Interceptor {
-    /** Returns the answer, or null if the answer follows later. */
+    /** Returns the answer, or null if the answer follows later or never. */
     RemotingCommand intercept(ChannelHandlerContext connection, RemotingCommand request, Stock stock) throws Exception;
+
+    /** Whether this interceptor also gets the requests that the processor rejects. Otherwise the broker answers them with SYSTEM_BUSY. */
+    default boolean handlesRejections() {
+      return false;
+    }
   }
 
   private Processors() {}
@@ -62,7 +67,7 @@ public final class Processors {
 
       @Override
       public boolean rejectRequest() {
-        return stock.processor.rejectRequest();
+        return !interceptor.handlesRejections() && stock.processor.rejectRequest();
       }
     }, stock.threads);
   }

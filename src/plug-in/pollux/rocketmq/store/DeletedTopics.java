@@ -24,7 +24,7 @@ public final class DeletedTopics implements CommitLogDispatcher {
     /** When a topic with the same name got its first message. Null until then. */
     public volatile Long reusedAtWallMs;
 
-    Deletion(long logOffset) {
+    public Deletion(long logOffset) {
       this.logOffset = logOffset;
     }
   }

@@ -10,8 +10,11 @@ import { type Batch, send } from './requests.ts';
 export type HandlerPlan = {
   /** The consumer group has the name of its topic. */
   readonly topic: string;
-  /** A push consumer starts at the first message, or at RocketMQ's default position, which is the queue's end. */
-  readonly style?: 'fromFirst' | 'fromDefault' | 'pop';
+  /**
+   * A push consumer starts at the first message, or at RocketMQ's default position, which is the queue's end. An `untouched` one
+   * also keeps the default periods and threads.
+   */
+  readonly style?: 'fromFirst' | 'fromDefault' | 'untouched' | 'pop';
   /** The handler fails so many deliveries of each message, and holds the last of them until `release`. */
   readonly failures?: number;
 };
@@ -40,6 +43,14 @@ export class Handler {
     await eventually(
       `the consumer of ${this.#topic} has chosen its position`,
       async () => (await this.#agent.ask('held', 'hasQueue', this.#name)) === true,
+    );
+  }
+
+  async awaitOutcomeOfQuery(): Promise<void> {
+    const is = async (state: string) => (await this.#agent.ask('held', state, this.#name)) === true;
+    await eventually(
+      `the consumer of ${this.#topic} has chosen a position, or its query for an offset has timed out`,
+      async () => (await is('hasQueue')) || is('hasQueryTimedOut'),
     );
   }
 
