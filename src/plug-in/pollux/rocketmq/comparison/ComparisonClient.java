@@ -1,15 +1,17 @@
 package pollux.rocketmq.comparison;
 
-import static pollux.rocketmq.comparison.ComparisonProtocol.BLOCK_BYTES;
 import static pollux.rocketmq.comparison.ComparisonProtocol.MAX_QUEUES;
+import static pollux.rocketmq.comparison.ComparisonProtocol.bodyOf;
 import static pollux.rocketmq.comparison.ComparisonProtocol.endOfBlock;
 
-import java.io.ByteArrayInputStream;
 import java.io.ByteArrayOutputStream;
 import java.io.DataInputStream;
 import java.io.DataOutputStream;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.NavigableMap;
+import java.util.NavigableSet;
+import java.util.TreeMap;
 import org.apache.rocketmq.remoting.protocol.RemotingCommand;
 import pollux.rocketmq.peers.MasterClient;
 import pollux.rocketmq.peers.OutdatedPlugIn;
@@ -22,24 +24,13 @@ import pollux.rocketmq.store.QueueOutline;
 final class ComparisonClient {
   /** The master may have to read its part of the log from the disk. */
   private static final long REQUEST_TIMEOUT_MS = 15_000;
-
-  static final class LogDifference {
-    final long recordStart;
-    final long blockEnd;
-    final boolean awaitsWitness;
-    final boolean mayCopy;
-
-    private LogDifference(RemotingCommand answer) {
-      recordStart = Processors.numberOf(answer, ComparisonProtocol.RECORD_START);
-      blockEnd = Processors.numberOf(answer, ComparisonProtocol.BLOCK_END);
-      awaitsWitness = Boolean.parseBoolean(Processors.fieldOf(answer, ComparisonProtocol.AWAITS_WITNESS));
-      mayCopy = Boolean.parseBoolean(Processors.fieldOf(answer, ComparisonProtocol.MAY_COPY));
-    }
-  }
+  /** A comparison asks for no further page once it has found this many differing queues. The next one finds the rest. */
+  private static final int MAX_DIFFERING_QUEUES = 200_000;
 
   private final MasterClient master;
   private final BrokerStore store;
   private int pagesOfQueues = 1;
+  private long damageEndAtMaster = OwnFault.NO_OFFSET;
 
   ComparisonClient(MasterClient master, BrokerStore store) {
     this.master = master;
@@ -53,10 +44,24 @@ final class ComparisonClient {
     return answer;
   }
 
+  /** Votes on the blocks that the answer to {@link #begin} asks about. */
+  void castBallots(RemotingCommand begun) throws Exception {
+    DataInputStream questions = bodyOf(begun);
+    ByteArrayOutputStream bytes = new ByteArrayOutputStream();
+    DataOutputStream body = new DataOutputStream(bytes);
+    while (questions.available() > 0) {
+      DisputedBlock block = DisputedBlock.read(questions);
+      Ballot ballot = block.ballotOf(store);
+      if (ballot == null) continue;
+      block.write(body);
+      ballot.write(body);
+    }
+    if (bytes.size() > 0) send(ComparisonProtocol.BALLOTS, bytes);
+  }
+
   /** Compares the longest range that ends at this offset. Returns the first difference, or null. */
   LogDifference compareLogBefore(long to) throws Exception {
-    long lastBlock = to - to % BLOCK_BYTES;
-    long from = Math.max(store.log.start(), lastBlock - (long) (ComparisonProtocol.MAX_BLOCKS - 1) * BLOCK_BYTES);
+    long from = Math.max(store.log.start(), ComparisonProtocol.startOfRange(to));
     if (from >= to) return null;
     long dispatchedUpTo = store.dispatchedUpTo();
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
@@ -66,19 +71,38 @@ final class ComparisonClient {
     body.writeLong(store.log.hasBrokenHeaderAt(dispatchedUpTo) ? dispatchedUpTo : -1);
     for (long block = from; block < to; block = endOfBlock(block, to)) body.writeLong(store.log.checksum(block, endOfBlock(block, to)));
     RemotingCommand answer = send(ComparisonProtocol.LOG, bytes);
-    return Processors.fieldOf(answer, ComparisonProtocol.RECORD_START) == null ? null : new LogDifference(answer);
+    damageEndAtMaster = Processors.numberOf(answer, ComparisonProtocol.DAMAGE_END);
+    long recordStart = Processors.numberOf(answer, ComparisonProtocol.RECORD_START);
+    if (recordStart < 0) return null;
+    Obstacle obstacle = Obstacle.in(answer);
+    // A master with the plug-in of 0.6.0 names no obstacle, and knows only this one.
+    if (obstacle == null && !ComparisonProtocol.isSet(answer, ComparisonProtocol.MAY_COPY)) obstacle = Obstacle.MASTER_DAMAGED;
+    return new LogDifference(recordStart, Processors.numberOf(answer, ComparisonProtocol.BLOCK_END), obstacle);
   }
 
-  /** Returns the master's outlines of the differing queues on the first page that has any. */
-  List<QueueOutline> compareQueues(long outlinedAt) throws Exception {
-    List<QueueName> names = new ArrayList<>(store.queues.names());
+  long damageEndAtMaster() {
+    return damageEndAtMaster;
+  }
+
+  /** Collects the differences of all pages, so that one rebuild repairs them all. */
+  QueueDifferences compareQueues(long outlinedAt) throws Exception {
+    NavigableSet<QueueName> names = store.queues.namesWithEntries();
     pagesOfQueues = 1 + names.size() / MAX_QUEUES;
-    for (int from = 0; ; from += MAX_QUEUES - 1) {
-      int to = Math.min(names.size(), from + MAX_QUEUES);
-      boolean isLastPage = to == names.size();
-      List<QueueOutline> differing = comparePage(names.subList(from, to), outlinedAt, from == 0, isLastPage);
-      if (!differing.isEmpty() || isLastPage) return differing;
-    }
+    NavigableMap<QueueName, QueueOutline> differing = new TreeMap<>();
+    Obstacle obstacle = null;
+    QueueName start = null;
+    do {
+      List<QueueName> page = pageOf(names, start);
+      QueueName last = page.isEmpty() ? null : page.get(page.size() - 1);
+      boolean isLastPage = last == null || names.higher(last) == null;
+      QueueDifferences found = comparePage(page, outlinedAt, start == null, isLastPage);
+      for (QueueOutline outline : found.ofMaster) differing.put(outline.name, outline);
+      if (obstacle == null) obstacle = found.obstacle;
+      // A full answer covers only the beginning of the page, so the next page goes on from its last queue.
+      if (found.ofMaster.size() >= MAX_QUEUES) start = differing.lastKey();
+      else start = isLastPage ? null : last;
+    } while (start != null && differing.size() < MAX_DIFFERING_QUEUES);
+    return new QueueDifferences(new ArrayList<>(differing.values()), obstacle);
   }
 
   int pagesOfQueues() {
@@ -92,7 +116,18 @@ final class ComparisonClient {
     master.send(request, REQUEST_TIMEOUT_MS);
   }
 
-  private List<QueueOutline> comparePage(List<QueueName> names, long outlinedAt, boolean isFirst, boolean isLast) throws Exception {
+  /** {@code start} is null for the first page. Otherwise it begins the page, even if this slave has no such queue. */
+  private static List<QueueName> pageOf(NavigableSet<QueueName> names, QueueName start) {
+    List<QueueName> page = new ArrayList<>();
+    if (start != null) page.add(start);
+    for (QueueName name : start == null ? names : names.tailSet(start, false)) {
+      if (page.size() == MAX_QUEUES) break;
+      page.add(name);
+    }
+    return page;
+  }
+
+  private QueueDifferences comparePage(List<QueueName> names, long outlinedAt, boolean isFirst, boolean isLast) throws Exception {
     List<QueueOutline> outlines = new ArrayList<>();
     for (QueueName name : names) outlines.add(QueueOutline.of(name, store.queues.entriesOf(name), outlinedAt));
     ByteArrayOutputStream bytes = new ByteArrayOutputStream();
@@ -105,10 +140,10 @@ final class ComparisonClient {
     body.writeBoolean(isLast);
     QueueOutline.writeAll(outlines, body);
     RemotingCommand answer = send(ComparisonProtocol.QUEUES, bytes);
-    List<QueueOutline> differing = QueueOutline.readAll(new DataInputStream(new ByteArrayInputStream(answer.getBody())));
+    List<QueueOutline> differing = QueueOutline.readAll(bodyOf(answer));
     // With RocksDB, a queue may be missing from the names only because nothing has used it. This use lists it for the next attempt.
     for (QueueOutline outline : differing) store.queues.entriesOf(outline.name);
-    return differing;
+    return new QueueDifferences(differing, Obstacle.in(answer));
   }
 
   private RemotingCommand send(String step, ByteArrayOutputStream body) throws Exception {
@@ -120,6 +155,7 @@ final class ComparisonClient {
   private RemotingCommand requestFor(String step) {
     RemotingCommand request = master.newRequest();
     request.addExtField(ComparisonProtocol.STEP, step);
+    request.addExtField(ComparisonProtocol.VOTES, "true");
     return request;
   }
 }

@@ -18,6 +18,8 @@ public final class OwnFault {
   static final String LOG_DIFFERS = "logDiffers";
   static final String QUEUES_DIFFER = "queuesDiffer";
   static final String LOG_DAMAGED = "logDamaged";
+  /** A slave differs, and has reason to think that its master has the wrong copy. */
+  static final String MASTER_DISPUTED = "masterDisputed";
   static final long NO_OFFSET = -1;
   private static final String FILE_NAME = "polluxFault";
 

@@ -80,7 +80,7 @@ public final class ReadCheck {
     return true;
   }
 
-  private boolean isUnreadable(DispatchRequest message) {
+  boolean isUnreadable(DispatchRequest message) {
     QueueName queue = ConsumeQueues.queueOf(message);
     long logOffset = message.getCommitLogOffset();
     QueueEntries entries = store.queues.entriesOf(queue);

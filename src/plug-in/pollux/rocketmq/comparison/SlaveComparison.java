@@ -1,15 +1,16 @@
 package pollux.rocketmq.comparison;
 
-import java.util.Collections;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.BooleanSupplier;
+import java.util.stream.Collectors;
 import org.apache.rocketmq.remoting.protocol.RemotingCommand;
-import pollux.rocketmq.comparison.ComparisonClient.LogDifference;
+import pollux.rocketmq.comparison.Finding.Action;
 import pollux.rocketmq.peers.MasterClient;
 import pollux.rocketmq.peers.SlaveLoop;
 import pollux.rocketmq.requests.Processors;
 import pollux.rocketmq.store.BrokerStore;
+import pollux.rocketmq.store.QueueName;
 import pollux.rocketmq.store.QueueOutline;
 import pollux.rocketmq.store.QueueRebuild;
 import pollux.rocketmq.support.BrokerLog;
@@ -18,26 +19,26 @@ import pollux.rocketmq.transfer.GuardedHAClient;
 
 /**
  * Compares a slave's recent log and its consume queues with its master's, on each new connection and then periodically.
- * Equal offsets do not show that two brokers would deliver the same messages.
+ * Equal offsets do not show that two brokers would deliver the same messages. In between, it answers the master's votes.
  *
- * <p>A slave that differs reports that as its {@link OwnFault}, and repairs itself. Only a later comparison clears the fault.
+ * <p>A slave that differs reports that as its {@link OwnFault}, and repairs itself as {@link Diagnosis} decides. Only a later
+ * comparison clears the fault.
  */
 public final class SlaveComparison extends SlaveLoop {
   /** The pause between two comparisons, for each page of queues. So more queues do not mean more traffic each second. */
   private static final long PERIOD_MS = 10_000;
-  /** While a fault stands, or the slave has not caught up. */
+  /** The pause between two comparisons while a fault stands, and between two requests for open votes. */
   private static final long SHORT_PERIOD_MS = 2_000;
   private static final long POLL_MS = 50;
+  /** While a repair has to wait, the pause is at least this many times as long as the comparison took, which can read much of the log. */
+  private static final long PAUSE_FACTOR = 4;
   /** The pause after a repair doubles while the repairs do not help, because each can read the whole log. */
   private static final long FIRST_PAUSE_AFTER_REPAIR_MS = 250;
   private static final long LONGEST_PAUSE_AFTER_REPAIR_MS = 60_000;
   /** A member's repair begins only when several heartbeats have told the nodes not to elect it, because a repair removes data. */
   private static final long ANNOUNCEMENT_MS = 5_000;
-  /** Within this time, the other slave has compared its log too. */
-  private static final long WITNESS_MS = PERIOD_MS + SHORT_PERIOD_MS;
-  /** A queue has to differ this many times in a row. The deletion of a topic does not reach two brokers at the same moment. */
-  private static final int QUEUE_ATTEMPTS = 3;
-  private static final long QUEUE_ATTEMPT_PAUSE_MS = 300;
+  /** The time that RocksDB gets to write the entry of the last dispatched message. */
+  private static final long QUEUED_WITHIN_MS = 300;
   /** The dispatcher may be in the middle of a message when it is held. */
   private static final long DISPATCHER_RESTS_AFTER_MS = 200;
   /** A dispatcher that takes this long for one message counts as stopped. */
@@ -48,20 +49,26 @@ public final class SlaveComparison extends SlaveLoop {
   private final BrokerStore store;
   private final GuardedHAClient client;
   private final OwnFault fault;
+  /** Whether the set has no other slave with the plug-in. */
+  private final BooleanSupplier isOnlySlave;
   /** Whether the slave has its master's offsets, topics and groups. */
   private final BooleanSupplier hasCopiedTables;
+  private final Diagnosis diagnosis = new Diagnosis(new StoreEvidence());
   private long comparedConnection = -1;
   private long dueAtMs;
+  private long votesDueAtMs;
   private long pauseAfterRepairMs = FIRST_PAUSE_AFTER_REPAIR_MS;
   /** The next comparison is also due when the log reaches this offset. */
   private long dueAtOffset = Long.MAX_VALUE;
 
-  public SlaveComparison(MasterClient master, BrokerStore store, GuardedHAClient client, OwnFault fault, BooleanSupplier hasCopiedTables) {
+  public SlaveComparison(MasterClient master, BrokerStore store, GuardedHAClient client, OwnFault fault, BooleanSupplier isOnlySlave,
+      BooleanSupplier hasCopiedTables) {
     super("pollux-comparer", "compare its copy with that of " + master.address, SHORT_PERIOD_MS / 2);
     this.master = new ComparisonClient(master, store);
     this.store = store;
     this.client = client;
     this.fault = fault;
+    this.isOnlySlave = isOnlySlave;
     this.hasCopiedTables = hasCopiedTables;
   }
 
@@ -69,108 +76,56 @@ public final class SlaveComparison extends SlaveLoop {
   protected void step() throws Exception {
     long connection = client.connectionNumber();
     if (connection >= 0 && store.isUnwritable()) client.disconnect();
-    boolean isNew = connection != comparedConnection;
-    boolean isDue = isNew || Clock.monotonicMs() >= dueAtMs || store.log.end() >= dueAtOffset;
+    long nowMs = Clock.monotonicMs();
+    boolean isDue = connection != comparedConnection || nowMs >= dueAtMs || store.log.end() >= dueAtOffset;
     // A verdict lets the slave join, so it waits for those tables too. A successor without them would skip messages.
-    if (connection < 0 || !isDue || !hasCopiedTables.getAsBoolean()) {
+    if (connection < 0 || (!isDue && nowMs < votesDueAtMs) || !hasCopiedTables.getAsBoolean()) {
       pause(POLL_MS);
       return;
     }
-    dueAtOffset = Long.MAX_VALUE;
-    long pauseMs = compare(connection);
-    comparedConnection = connection;
-    dueAtMs = Clock.monotonicMs() + pauseMs;
+    RemotingCommand begun = master.begin();
+    master.castBallots(begun);
+    if (isDue || ComparisonProtocol.isSet(begun, ComparisonProtocol.WANTS_QUEUES)) {
+      dueAtOffset = Long.MAX_VALUE;
+      long pauseMs = compare(connection, begun);
+      comparedConnection = connection;
+      dueAtMs = Clock.monotonicMs() + pauseMs;
+    }
+    votesDueAtMs = Clock.monotonicMs() + SHORT_PERIOD_MS;
   }
 
   /** Returns the pause until the next comparison. */
-  private long compare(long connection) throws Exception {
-    RemotingCommand begun = master.begin();
-    long logEnd = store.log.end();
-    LogDifference difference = findFirstLogDifference(logEnd);
-    if (difference != null) {
-      String detail = "its log differs from the master's after offset " + difference.recordStart;
-      if (!difference.mayCopy) detail += ", and the master's own log is damaged";
-      announce(connection, begun, OwnFault.LOG_DIFFERS, difference.blockEnd, detail);
-      long waitMs = difference.awaitsWitness ? WITNESS_MS : announcementMs(begun);
-      if (difference.mayCopy) repairFault(waitMs, () -> client.truncate(difference.recordStart));
-      return SHORT_PERIOD_MS;
-    }
-
-    long neededOffset = Processors.numberOf(begun, ComparisonProtocol.NEEDED_OFFSET);
-    if (logEnd < neededOffset) {
-      dueAtOffset = neededOffset;
-      return PERIOD_MS;
-    }
-    // The queues are compared only as far as they were built, so those of a stopped dispatcher would pass.
-    long dispatcherAt = store.dispatchedUpTo();
-    if (isDispatcherStoppedAt(dispatcherAt)) {
-      announce(connection, begun, OwnFault.QUEUES_DIFFER, OwnFault.NO_OFFSET, "it has stopped building its queues at offset " + dispatcherAt);
-      // A truncation starts a new dispatcher.
-      repairFault(announcementMs(begun), () -> client.truncate(dispatcherAt));
-      return SHORT_PERIOD_MS;
-    }
-
-    long outlinedAt = store.dispatchedUpTo();
-    List<QueueOutline> queues = findQueueDifferences(outlinedAt);
-    if (!queues.isEmpty() && queues.stream().allMatch(this::lacksOnlyExpiredEntries)) {
-      report(BrokerLog.LOG::info, "takes over the ends of " + queues.size() + " queues whose messages have all expired.");
-      repair(() -> rebuild(queues, outlinedAt));
-      return 0;
-    }
-    if (!queues.isEmpty()) {
-      String others = queues.size() == 1 ? "" : ", and so do " + (queues.size() - 1) + " more queues";
-      announce(connection, begun, OwnFault.QUEUES_DIFFER, OwnFault.NO_OFFSET, "its " + queues.get(0).name + " differs from the master's" + others);
-      repairFault(announcementMs(begun), () -> rebuild(queues, outlinedAt));
-      return SHORT_PERIOD_MS;
-    }
-
-    changeFault(connection, fault::clear);
-    store.queuesEqualUpTo = outlinedAt;
-    pauseAfterRepairMs = FIRST_PAUSE_AFTER_REPAIR_MS;
-    master.sendVerdict(begun, true);
-    report(BrokerLog.LOG::info, "has the same recent log and the same queues as its master.");
-    return PERIOD_MS * master.pagesOfQueues();
-  }
-
-  /** A difference can begin before the recent log, so the search goes backwards until a whole range is equal. */
-  private LogDifference findFirstLogDifference(long logEnd) throws Exception {
+  private long compare(long connection, RemotingCommand begun) throws Exception {
+    long beganMs = Clock.monotonicMs();
     OwnFault.Fault known = fault.current();
-    long dispatchedUpTo = store.dispatchedUpTo();
-    LogDifference found = null;
-    if (known != null && known.logOffset != OwnFault.NO_OFFSET) found = master.compareLogBefore(Math.min(known.logOffset, logEnd));
-    // A dispatcher stops at a broken header for good, and a promotion would truncate the log there.
-    if (found == null && store.log.hasBrokenHeaderAt(dispatchedUpTo)) found = master.compareLogBefore(Math.min(dispatchedUpTo + 1, logEnd));
-    if (found == null) found = master.compareLogBefore(logEnd);
-    LogDifference first = null;
-    while (found != null) {
-      first = found;
-      found = master.compareLogBefore(first.recordStart);
+    boolean isVoteComplete = ComparisonProtocol.isSet(begun, ComparisonProtocol.VOTES) || isOnlySlave.getAsBoolean();
+    long neededOffset = Processors.numberOf(begun, ComparisonProtocol.NEEDED_OFFSET);
+    Finding finding = diagnosis.examine(neededOffset, known == null ? OwnFault.NO_OFFSET : known.logOffset, isVoteComplete);
+    switch (finding.action) {
+      case CATCH_UP:
+        dueAtOffset = finding.offset;
+        return PERIOD_MS;
+      case TAKE_OVER_ENDS:
+        report(BrokerLog.LOG::info, "takes over the ends of " + finding.queues.size() + " queues whose messages have all expired.");
+        repair(finding);
+        return 0;
+      case JOIN:
+        changeFault(connection, fault::clear);
+        store.queuesEqualUpTo = finding.offset;
+        pauseAfterRepairMs = FIRST_PAUSE_AFTER_REPAIR_MS;
+        master.sendVerdict(begun, true);
+        report(BrokerLog.LOG::info, "has the same recent log and the same queues as its master.");
+        return PERIOD_MS * master.pagesOfQueues();
+      default:
+        changeFault(connection, () -> fault.set(finding.faultCode, finding.faultOffset, finding.faultDetail));
+        master.sendVerdict(begun, false);
+        if (finding.action == Action.KEEP) return Math.max(SHORT_PERIOD_MS, PAUSE_FACTOR * (Clock.monotonicMs() - beganMs));
+        if (isAnnounced(begun)) {
+          report(BrokerLog.LOG::warn, "repairs itself, because " + finding.faultDetail + ".");
+          repair(finding);
+        }
+        return SHORT_PERIOD_MS;
     }
-    return first;
-  }
-
-  private boolean isDispatcherStoppedAt(long offset) {
-    long deadlineMs = Clock.monotonicMs() + DISPATCH_WITHIN_MS;
-    while (store.awaitsDispatchAt(offset)) {
-      if (isStopped() || Clock.monotonicMs() >= deadlineMs) return true;
-      pause(DISPATCH_POLL_MS);
-    }
-    return false;
-  }
-
-  private List<QueueOutline> findQueueDifferences(long outlinedAt) throws Exception {
-    for (int attempt = 1; !isStopped(); attempt++) {
-      store.lastDispatch.awaitQueued(QUEUE_ATTEMPT_PAUSE_MS);
-      List<QueueOutline> differing = master.compareQueues(outlinedAt);
-      if (differing.isEmpty() || attempt == QUEUE_ATTEMPTS) return differing;
-      pause(QUEUE_ATTEMPT_PAUSE_MS);
-    }
-    return Collections.emptyList();
-  }
-
-  private void announce(long connection, RemotingCommand begun, String code, long logOffset, String detail) throws Exception {
-    changeFault(connection, () -> fault.set(code, logOffset, detail));
-    master.sendVerdict(begun, false);
   }
 
   /** A handshake can truncate the log, so a result counts only if the slave has kept its connection. */
@@ -179,39 +134,100 @@ public final class SlaveComparison extends SlaveLoop {
     change.run();
   }
 
-  /** That is no fault. A slave with a new disk builds its queues from the master's log, which no longer has those messages. */
-  private boolean lacksOnlyExpiredEntries(QueueOutline ofMaster) {
-    return ofMaster.lastLogOffset < store.log.start() && store.log.start() > 0 && store.queues.entriesOf(ofMaster.name).endIndex() == 0;
-  }
-
-  private static long announcementMs(RemotingCommand begun) {
-    return Boolean.parseBoolean(Processors.fieldOf(begun, ComparisonProtocol.IS_MEMBER)) ? ANNOUNCEMENT_MS : 0;
-  }
-
-  /** Does nothing while the fault is newer than {@code waitMs}. The next comparison finds the difference again. */
-  private void repairFault(long waitMs, GuardedHAClient.Repair repair) throws Exception {
+  private boolean isAnnounced(RemotingCommand begun) {
     OwnFault.Fault known = fault.current();
-    if (known == null || Clock.monotonicMs() - known.sinceMs < waitMs) return;
-    report(BrokerLog.LOG::warn, "repairs itself, because " + known.detail + ".");
-    repair(repair);
+    long waitMs = ComparisonProtocol.isSet(begun, ComparisonProtocol.IS_MEMBER) ? ANNOUNCEMENT_MS : 0;
+    return known != null && Clock.monotonicMs() - known.sinceMs >= waitMs;
   }
 
-  private void repair(GuardedHAClient.Repair repair) throws Exception {
+  private void repair(Finding finding) throws Exception {
+    List<QueueOutline> newQueues = finding.queues.stream().filter(queue -> !diagnosis.wasRebuilt(queue)).collect(Collectors.toList());
+    boolean hasLastRebuildHelped = finding.action != Action.TRUNCATE && newQueues.size() == finding.queues.size();
+    if (hasLastRebuildHelped) pauseAfterRepairMs = FIRST_PAUSE_AFTER_REPAIR_MS;
     CompletableFuture<Void> done = client.schedule(() -> {
-      if (!isStopped()) repair.run();
+      if (isStopped()) return;
+      if (finding.action == Action.TRUNCATE) client.truncate(finding.offset);
+      else rebuild(finding, newQueues);
     });
     while (!done.isDone() && !isStopped()) {
       client.disconnect();
       pause(POLL_MS);
     }
+    diagnosis.noteRepaired(finding);
     pause(pauseAfterRepairMs);
     pauseAfterRepairMs = Math.min(2 * pauseAfterRepairMs, LONGEST_PAUSE_AFTER_REPAIR_MS);
     if (done.isDone()) done.get();
   }
 
-  private void rebuild(List<QueueOutline> ofMaster, long outlinedAt) throws InterruptedException {
+  /** Only the entries of {@code newQueues} are kept, so that repeated rebuilds do not displace the file of the first one. */
+  private void rebuild(Finding finding, List<QueueOutline> newQueues) throws InterruptedException {
     store.tail.holdDispatcher();
     Thread.sleep(DISPATCHER_RESTS_AFTER_MS);
-    new QueueRebuild(store.log, store.queues).run(ofMaster, outlinedAt, store.dispatchedUpTo(), this::isStopped);
+    store.removedEntries.keep(newQueues);
+    new QueueRebuild(store.log, store.queues).run(finding.queues, finding.offset, store.dispatchedUpTo(), this::isStopped);
+  }
+
+  private final class StoreEvidence implements Diagnosis.Evidence {
+    @Override
+    public long logStart() {
+      return store.log.start();
+    }
+
+    @Override
+    public long logEnd() {
+      return store.log.end();
+    }
+
+    @Override
+    public long dispatchedUpTo() {
+      return store.dispatchedUpTo();
+    }
+
+    @Override
+    public boolean hasBrokenHeaderAt(long offset) {
+      return store.log.hasBrokenHeaderAt(offset);
+    }
+
+    @Override
+    public boolean isDispatcherStoppedAt(long offset) {
+      long deadlineMs = Clock.monotonicMs() + DISPATCH_WITHIN_MS;
+      while (store.awaitsDispatchAt(offset)) {
+        if (isStopped() || Clock.monotonicMs() >= deadlineMs) return true;
+        pause(DISPATCH_POLL_MS);
+      }
+      return false;
+    }
+
+    @Override
+    public QueueOutline ownOutline(QueueName name) {
+      return QueueOutline.of(name, store.queues.entriesOf(name), Long.MAX_VALUE);
+    }
+
+    @Override
+    public LogDifference compareLogBefore(long to) throws Exception {
+      requireRunning();
+      return master.compareLogBefore(to);
+    }
+
+    @Override
+    public long damageEndAtMaster() {
+      return master.damageEndAtMaster();
+    }
+
+    @Override
+    public QueueDifferences compareQueues(long outlinedAt) throws Exception {
+      requireRunning();
+      store.lastDispatch.awaitQueued(QUEUED_WITHIN_MS);
+      return master.compareQueues(outlinedAt);
+    }
+
+    @Override
+    public void pause(long ms) {
+      SlaveComparison.this.pause(ms);
+    }
+
+    private void requireRunning() {
+      if (isStopped()) throw new IllegalStateException("the slave no longer follows this master");
+    }
   }
 }

@@ -21,6 +21,7 @@ public final class MasterEpoch {
   private static final long NODES_ANSWER_WITHIN_MS = 2_000;
 
   public final int number;
+  final long brokerId;
   /** The end of the log when the epoch began. */
   public final long startOffset;
   public final Membership membership;
@@ -36,6 +37,7 @@ public final class MasterEpoch {
 
   public MasterEpoch(int number, long brokerId, MessageStore store, WriteCheck writeCheck, BooleanSupplier lacksMembers) {
     this.number = number;
+    this.brokerId = brokerId;
     this.store = store;
     startOffset = store.getMaxPhyOffset();
     this.writeCheck = writeCheck;

@@ -5,6 +5,7 @@ import java.net.InetAddress;
 import java.nio.channels.SocketChannel;
 import java.util.UUID;
 import java.util.concurrent.atomic.AtomicReference;
+import org.apache.rocketmq.store.MessageStore;
 import org.apache.rocketmq.store.ha.autoswitch.AutoSwitchHAConnection;
 import org.apache.rocketmq.store.ha.autoswitch.AutoSwitchHAService;
 import org.apache.rocketmq.store.ha.autoswitch.EpochFileCache;
@@ -17,14 +18,16 @@ public final class SlaveConnection extends AutoSwitchHAConnection {
   public final long logEndAtStart;
   /** Null until the slave has sent a request of the plug-in. */
   public final AtomicReference<Membership.Fitness> fitness = new AtomicReference<>();
-  /** Whether a comparison on this connection has passed. Only the thread of the comparisons uses this field and the next. */
-  public boolean wasEqual;
-  /** The start of the first block of the log in which the slave differs now, or -1. */
-  public long differingBlock = -1;
+  private final MessageStore store;
 
   public SlaveConnection(AutoSwitchHAService service, SocketChannel socket, EpochFileCache epochFile) throws IOException {
     super(service, socket, epochFile);
     host = socket.socket().getInetAddress();
-    logEndAtStart = service.getDefaultMessageStore().getMaxPhyOffset();
+    store = service.getDefaultMessageStore();
+    logEndAtStart = logEnd();
+  }
+
+  long logEnd() {
+    return store.getMaxPhyOffset();
   }
 }

@@ -7,8 +7,9 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.TreeSet;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CopyOnWriteArrayList;
-import java.util.stream.Stream;
 import pollux.rocketmq.membership.Membership.Fitness;
 
 /** A master's replication connections, and what the nodes have said about its slaves. */
@@ -19,12 +20,16 @@ public final class SlaveConnections {
   private volatile Set<Long> brokersWithPlugIn = Collections.emptySet();
   /** The hosts under which the brokers have registered, by id. */
   private volatile Map<Long, String> registeredHosts = Collections.emptyMap();
+  private volatile boolean knowsBrokers;
+  /** The end of the master's log when each slave's last connection closed. It has only ids of {@link #brokersWithPlugIn}. */
+  private final Map<Long, Long> logEndsAtClose = new ConcurrentHashMap<>();
 
   public void add(SlaveConnection connection) {
     connections.add(connection);
   }
 
   public void remove(SlaveConnection connection) {
+    if (brokersWithPlugIn.contains(connection.getSlaveId())) logEndsAtClose.put(connection.getSlaveId(), connection.logEnd());
     connections.remove(connection);
   }
 
@@ -35,6 +40,18 @@ public final class SlaveConnections {
   public void learn(Set<Long> withPlugIn, Map<Long, String> hosts) {
     brokersWithPlugIn = withPlugIn;
     registeredHosts = hosts;
+    logEndsAtClose.keySet().retainAll(withPlugIn);
+    knowsBrokers = true;
+  }
+
+  /** False until a controller has answered. */
+  public boolean knowsBrokers() {
+    return knowsBrokers;
+  }
+
+  /** Whether the set has at most two brokers with the plug-in. A slave may ask this too. */
+  public boolean isPair() {
+    return knowsBrokers && brokersWithPlugIn.size() <= 2;
   }
 
   /** A slave that has reconnected can leave a half-open connection behind. Null if the slave has no connection. */
@@ -46,9 +63,20 @@ public final class SlaveConnections {
     return newest;
   }
 
-  /** The connections of the other slaves whose copies have been found equal. */
-  public Stream<SlaveConnection> witnessesBeside(SlaveConnection connection) {
-    return connections.stream().filter(other -> other.getSlaveId() != connection.getSlaveId() && other.wasEqual);
+  /**
+   * The slaves with the plug-in that may have a copy of this offset of the log, whether or not they run or are in the sync state set.
+   * A slave without a connection has nothing that the master stored after the epoch's start and after that slave's last connection.
+   */
+  public Set<Long> possibleHoldersOf(long logOffset, MasterEpoch epoch) {
+    Set<Long> holders = new TreeSet<>();
+    for (SlaveConnection connection : connections) {
+      if (connection.fitness.get() != null || brokersWithPlugIn.contains(connection.getSlaveId())) holders.add(connection.getSlaveId());
+    }
+    for (long id : brokersWithPlugIn) {
+      if (logOffset < Math.max(epoch.startOffset, logEndsAtClose.getOrDefault(id, 0L))) holders.add(id);
+    }
+    holders.remove(epoch.brokerId);
+    return holders;
   }
 
   /** A slave's requests for offsets show that it has the plug-in, and so must not join before a comparison. */

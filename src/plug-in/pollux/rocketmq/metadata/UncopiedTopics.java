@@ -45,7 +45,7 @@ public final class UncopiedTopics {
     noteUnknown();
     if (from == UNKNOWN) return;
     Map<String, Integer> queueCounts = new TreeMap<>();
-    for (QueueName queue : queues.names()) {
+    for (QueueName queue : queues.namesWithEntries()) {
       if (!isReadable(queue) && hasMessageFrom(queue, from)) queueCounts.merge(queue.topic, queue.id + 1, Math::max);
     }
     queueCounts.forEach(this::makeReadable);

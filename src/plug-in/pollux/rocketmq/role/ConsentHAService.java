@@ -176,7 +176,7 @@ public final class ConsentHAService extends AutoSwitchHAService implements Role 
     long formerEnd = brokerStore.log.end();
     long truncatedAt = super.truncateInvalidMsg();
     try {
-      brokerStore.tail.eraseUpTo(formerEnd);
+      brokerStore.tail.eraseInvalidUpTo(formerEnd);
     } catch (IOException failure) {
       BrokerLog.LOG.error(NOT_ERASED, failure);
     }
@@ -208,7 +208,7 @@ public final class ConsentHAService extends AutoSwitchHAService implements Role 
   private void follow(String address, int masterEpoch) {
     masterAddress.follow(client, masterEpoch);
     stopFollowing();
-    Following next = new Following(new MasterClient(broker, address, getLocalBrokerId()), broker, brokerStore, client, fault, uncopiedTopics);
+    Following next = new Following(new MasterClient(broker, address, getLocalBrokerId()), broker, brokerStore, client, fault, uncopiedTopics, slaves);
     following = next;
     next.start();
   }

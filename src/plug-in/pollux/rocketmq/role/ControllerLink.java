@@ -135,6 +135,7 @@ public final class ControllerLink {
       } else if (answer.getCode() == ResponseCode.REQUEST_CODE_NOT_SUPPORTED) {
         // Stock controllers name no policy, but they do take proposals.
         if (!replication.knowsPolicy()) replication.requireOneOf(Collections.emptySet());
+        if (!replication.slaves.knowsBrokers()) replication.slaves.learn(Collections.emptySet(), Collections.emptyMap());
         MasterEpoch epoch = replication.masterEpoch();
         if (epoch != null) epoch.cleanlinessKnown.complete(null);
       } else {

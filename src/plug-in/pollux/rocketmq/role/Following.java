@@ -3,6 +3,7 @@ package pollux.rocketmq.role;
 import org.apache.rocketmq.broker.BrokerController;
 import pollux.rocketmq.comparison.OwnFault;
 import pollux.rocketmq.comparison.SlaveComparison;
+import pollux.rocketmq.membership.SlaveConnections;
 import pollux.rocketmq.metadata.FirstTopics;
 import pollux.rocketmq.metadata.MetadataCopier;
 import pollux.rocketmq.metadata.UncopiedTopics;
@@ -18,11 +19,12 @@ public final class Following {
   private final MetadataCopier metadata;
   private final SlaveComparison comparison;
 
-  Following(MasterClient master, BrokerController broker, BrokerStore store, GuardedHAClient client, OwnFault fault, UncopiedTopics uncopiedTopics) {
+  Following(MasterClient master, BrokerController broker, BrokerStore store, GuardedHAClient client, OwnFault fault, UncopiedTopics uncopiedTopics,
+      SlaveConnections slaves) {
     offsets = new OffsetCopier(broker, master, store.log::end);
     firstTopics = new FirstTopics(broker.getTopicConfigManager(), master, client);
     metadata = new MetadataCopier(broker, master, offsets, uncopiedTopics);
-    comparison = new SlaveComparison(master, store, client, fault, () -> offsets.hasCopiedAll() && metadata.hasCopied());
+    comparison = new SlaveComparison(master, store, client, fault, slaves::isPair, () -> offsets.hasCopiedAll() && metadata.hasCopied());
   }
 
   void start() {

@@ -13,6 +13,7 @@ public final class BrokerStore {
   public final LogReader log;
   public final LogTail tail;
   public final ConsumeQueues queues;
+  public final RemovedEntries removedEntries;
   public final LastDispatch lastDispatch;
   public final DeletedTopics deletedTopics;
   /** The offset of the log up to which the queues were last found equal to a master's, since the broker's start. */
@@ -25,6 +26,7 @@ public final class BrokerStore {
     log = new LogReader(store);
     this.tail = tail;
     queues = new ConsumeQueues(store, topics);
+    removedEntries = new RemovedEntries(queues, tail.removed);
     lastDispatch = new LastDispatch(queues);
     deletedTopics = new DeletedTopics(queues, lastDispatch, onTopicCleared);
     store.getDispatcherList().addFirst(deletedTopics);

@@ -2,10 +2,12 @@ package pollux.rocketmq.store;
 
 import java.lang.reflect.Method;
 import java.util.Collections;
+import java.util.HashSet;
 import java.util.Map;
 import java.util.NavigableSet;
 import java.util.Set;
 import java.util.TreeSet;
+import java.util.function.IntConsumer;
 import org.apache.rocketmq.common.MixAll;
 import org.apache.rocketmq.common.TopicConfig;
 import org.apache.rocketmq.common.sysflag.MessageSysFlag;
@@ -44,26 +46,39 @@ public final class ConsumeQueues {
     return new QueueName(message.getTopic(), message.getQueueId());
   }
 
-  /** All queues that may have entries. Light message queues are left out, because the log does not name them as a topic. */
-  public NavigableSet<QueueName> names() {
-    Set<String> allTopics = new TreeSet<>(store.getConsumeQueueTable().keySet());
+  /**
+   * All queues that have or had entries. Light message queues are left out, because the log does not name them as a topic.
+   * A set can have tens of thousands of queues that never got a message, so those are neither sorted nor returned.
+   */
+  public NavigableSet<QueueName> namesWithEntries() {
+    Set<String> allTopics = new HashSet<>(store.getConsumeQueueTable().keySet());
     allTopics.addAll(topics.keySet());
     NavigableSet<QueueName> names = new TreeSet<>();
     for (String topic : allTopics) {
-      if (!MixAll.isLmq(topic)) names.addAll(namesOf(topic));
+      if (MixAll.isLmq(topic)) continue;
+      forEachIdOf(topic, id -> {
+        ConsumeQueueInterface queue = store.getConsumeQueue(topic, id);
+        if (queue != null && queue.getMaxOffsetInQueue() > 0) names.add(new QueueName(topic, id));
+      });
     }
     return names;
   }
 
-  /** With RocksDB, the store's table has only the queues that were used since the start. So the topic's settings count too. */
   public Set<QueueName> namesOf(String topic) {
     Set<QueueName> names = new TreeSet<>();
-    Map<Integer, ConsumeQueueInterface> used = store.getConsumeQueueTable().get(topic);
-    for (int id : used == null ? Collections.<Integer>emptySet() : used.keySet()) names.add(new QueueName(topic, id));
+    forEachIdOf(topic, id -> names.add(new QueueName(topic, id)));
+    return names;
+  }
+
+  /** With RocksDB, the store's table has only the queues that were used since the start. So the topic's settings count too. */
+  private void forEachIdOf(String topic, IntConsumer action) {
     TopicConfig settings = topics.get(topic);
     int count = settings == null ? 0 : Math.max(settings.getReadQueueNums(), settings.getWriteQueueNums());
-    for (int id = 0; id < count; id++) names.add(new QueueName(topic, id));
-    return names;
+    for (int id = 0; id < count; id++) action.accept(id);
+    Map<Integer, ConsumeQueueInterface> used = store.getConsumeQueueTable().get(topic);
+    for (int id : used == null ? Collections.<Integer>emptySet() : used.keySet()) {
+      if (id < 0 || id >= count) action.accept(id);
+    }
   }
 
   /** A queue that does not exist has no entries. */

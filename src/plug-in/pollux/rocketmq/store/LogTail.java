@@ -3,6 +3,7 @@ package pollux.rocketmq.store;
 import java.io.File;
 import java.io.IOException;
 import java.io.RandomAccessFile;
+import java.nio.file.Paths;
 import java.util.Map;
 import java.util.function.Supplier;
 import org.apache.rocketmq.common.ServiceThread;
@@ -13,7 +14,10 @@ import org.apache.rocketmq.store.config.StorePathConfigHelper;
 import org.apache.rocketmq.store.logfile.MappedFile;
 import org.apache.rocketmq.store.queue.ConsumeQueueInterface;
 
-/** Changes the end of a broker's log. The caller makes sure that nothing is appended in the meantime. */
+/**
+ * Changes the end of a broker's log, and keeps what is removed in {@link RemovedBytes}. The caller makes sure that nothing is appended in
+ * the meantime, and that one thread at a time uses this class.
+ */
 public final class LogTail {
   private static final int CHUNK_BYTES = 65_536;
 
@@ -21,11 +25,16 @@ public final class LogTail {
   private final Supplier<ServiceThread> dispatcher;
   private final LogReader log;
   private volatile Runnable afterTruncation = () -> {};
+  final RemovedBytes removed;
+  /** Null unless a handshake is under way. */
+  private OpenLogFiles filesBeforeHandshake;
+  private long endBeforeHandshake;
 
   public LogTail(DefaultMessageStore store, Supplier<ServiceThread> dispatcher) {
     this.store = store;
     this.dispatcher = dispatcher;
     log = new LogReader(store);
+    removed = new RemovedBytes(Paths.get(store.getMessageStoreConfig().getStorePathRootDir()));
   }
 
   /** The listener runs after each truncation that has shortened the log, before anything is appended. */
@@ -33,8 +42,32 @@ public final class LogTail {
     afterTruncation = listener;
   }
 
+  /** For a repair. */
   public void truncate(long recordStart) throws IOException {
+    truncate(recordStart, RemovedBytes.Kind.REPAIR);
+  }
+
+  /** Called before a slave connects, because RocketMQ's handshake may truncate the log. {@link #endHandshake} has to follow. */
+  public void beginHandshake() {
+    filesBeforeHandshake = OpenLogFiles.newestOf(store);
+    endBeforeHandshake = log.end();
+  }
+
+  /** Completes the truncation that a handshake has made, if any. Called before the slave appends to its log again. */
+  public void endHandshake() throws IOException {
+    resumeDispatcher();
+    try (OpenLogFiles files = filesBeforeHandshake) {
+      filesBeforeHandshake = null;
+      if (files != null) files.keep(log.end(), endBeforeHandshake, removed, RemovedBytes.Kind.TAIL);
+    }
+    // If the erasure fails, the next call repeats it.
+    eraseUpTo(endBeforeHandshake);
+    endBeforeHandshake = 0;
+  }
+
+  private void truncate(long recordStart, RemovedBytes.Kind kind) throws IOException {
     long formerEnd = log.end();
+    keep(recordStart, formerEnd, kind);
     // RocketMQ would otherwise wait 5 s for the dispatcher to reach the confirm offset.
     holdDispatcher();
     try {
@@ -52,9 +85,22 @@ public final class LogTail {
    * confirm offset on, and fails at one whose topic has more than 127 characters. Only a master needs the result of that step, and
    * a promotion repeats it.
    */
-  public void resumeDispatcher() {
+  private void resumeDispatcher() {
     ServiceThread thread = dispatcher.get();
     if (thread.isStopped() && !store.isShutdown()) thread.start();
+  }
+
+  /** Completes RocketMQ's own removal of an invalid last record, if the log now ends before {@code formerEnd}. */
+  public void eraseInvalidUpTo(long formerEnd) throws IOException {
+    keep(log.end(), formerEnd, RemovedBytes.Kind.INVALID);
+    eraseUpTo(formerEnd);
+  }
+
+  private void keep(long from, long to, RemovedBytes.Kind kind) {
+    if (from >= to) return;
+    try (OpenLogFiles files = new OpenLogFiles(store, from)) {
+      files.keep(from, to, removed, kind);
+    }
   }
 
   /**
@@ -62,7 +108,7 @@ public final class LogTail {
    * the end of a file, and at its next start it accepts the removed messages and queue entries again. Zeros in the first
    * header would not do, because the next message overwrites that header.
    */
-  public void eraseUpTo(long formerEnd) throws IOException {
+  private void eraseUpTo(long formerEnd) throws IOException {
     long end = log.end();
     if (end >= formerEnd) return;
     afterTruncation.run();
@@ -86,7 +132,7 @@ public final class LogTail {
   public void removeInvalidTail() throws IOException {
     long offset = store.getReputFromOffset();
     while (log.isParsableAt(offset)) offset = log.endOfRecordAt(offset);
-    if (offset >= log.start() && offset < log.end()) truncate(offset);
+    if (offset >= log.start() && offset < log.end()) truncate(offset, RemovedBytes.Kind.INVALID);
   }
 
   /**

@@ -13,7 +13,7 @@ import pollux.rocketmq.support.Clock;
 import pollux.rocketmq.support.OwnMethod;
 
 /**
- * RocketMQ's replication client, which also erases what it truncates, stays disconnected while the disk is full, and
+ * RocketMQ's replication client, which also keeps and erases what it truncates, stays disconnected while the disk is full, and
  * repairs the store between two connections. Only its thread changes a slave's log, and a change of role waits for that thread.
  */
 public final class GuardedHAClient extends AutoSwitchHAClient {
@@ -28,7 +28,6 @@ public final class GuardedHAClient extends AutoSwitchHAClient {
   private final BrokerStore store;
   private final EpochFileCache epochFile;
   private final AtomicReference<Runnable> dueRepair = new AtomicReference<>();
-  private long logEndBeforeHandshake;
   private volatile long handshakes;
   private volatile boolean mayFillEmptyLog;
   private long youngUntilMs = Long.MIN_VALUE;
@@ -100,7 +99,7 @@ public final class GuardedHAClient extends AutoSwitchHAClient {
     if (repair != null) repair.run();
     store.tail.removeInvalidTail();
     epochFile.truncateSuffixByOffset(store.log.end());
-    logEndBeforeHandshake = store.log.end();
+    store.tail.beginHandshake();
     return !isStopped() && !awaitsTopics() && super.connectMaster();
   }
 
@@ -142,8 +141,6 @@ public final class GuardedHAClient extends AutoSwitchHAClient {
   /** A handshake can fail after it has truncated the log, so this also runs before the next connection, and before a promotion. */
   @OwnMethod
   public void finishTruncation() throws IOException {
-    store.tail.resumeDispatcher();
-    store.tail.eraseUpTo(logEndBeforeHandshake);
-    logEndBeforeHandshake = 0;
+    store.tail.endHandshake();
   }
 }
