@@ -365,7 +365,7 @@ export const ALERTS = {
     subjects: ['brokerSet'],
     meaning: "A slave is kept out of its set, because its log may differ from the master's",
     remedy:
-      'Wait if the alert says that the broker repairs itself; otherwise start that broker with an empty log. To do so, stop it, move everything but `brokerIdentity` out of its store directory, start it again, and copy the ACL users to it.',
+      'Wait if the alert says that the broker repairs itself, and start any broker whose vote it waits for. If the alert suspects the master, move the master to a slave that is in sync. Otherwise start the broker with an empty log. To do so, stop it, move everything but `brokerIdentity` out of its store directory, start it again, and copy the ACL users to it.',
     page: 'guides/rocketmq-failover.md#brokers-that-are-not-elected',
   },
   brokerUnfit: {

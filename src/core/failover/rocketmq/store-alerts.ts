@@ -28,8 +28,10 @@ const STALE_OFFSETS = { ageMs: 20_000, raiseMs: 10_000, clearMs: 60_000 } as con
 const JOINS_WITHIN_MS = 60_000;
 
 const LOG_DAMAGED = 'logDamaged';
-/** The faults that a slave repairs by itself, by copying from its master again. A former master may have a damaged log. */
-const DIVERGENCES: readonly string[] = ['logDiffers', 'queuesDiffer', LOG_DAMAGED];
+/** A slave differs, and has reason to think that its master has the wrong copy. */
+const MASTER_DISPUTED = 'masterDisputed';
+/** The faults of a slave whose copy is not its master's. A former master may have a damaged log. */
+const DIVERGENCES: readonly string[] = ['logDiffers', 'queuesDiffer', LOG_DAMAGED, MASTER_DISPUTED];
 
 /** On a master, these faults raise `messagesUnreadable` and `takesNoWrites`. */
 const PAGED_ON_MASTER: readonly string[] = [LOG_DAMAGED, DISK_FULL];
@@ -52,17 +54,30 @@ function faultsOf(sets: SetContext, set: BrokerSet, now: Instant) {
   });
 }
 
+function repairOf(sets: SetContext, set: BrokerSet, isMasterDisputed: boolean): string {
+  if (set.master !== null && !masterComparesSlaves(sets, set))
+    return `It cannot repair itself, because master ${set.master} lacks the current plug-in. ${EMPTY_THE_STORE}`;
+  if (set.master !== null && isMasterDisputed)
+    return (
+      `The copy of master ${set.master} may be the wrong one, so keep the stores of all brokers. ` +
+      `If a slave is in sync, move the master to it with ${commandLine('broker-set elect', [set.name], { to: 'ID' })}. ` +
+      "Otherwise read the lines of the brokers' broker.log that begin with 'pollux:'."
+    );
+  return (
+    'It repairs itself from a running master once the other slaves have voted, which takes longer with a large log. ' +
+    'If it waits for a broker that is down, start that broker, or remove it with mqadmin cleanBrokerMetadata. ' +
+    "If the alert lasts, read the lines of its broker.log that begin with 'pollux:'."
+  );
+}
+
 /** The divergences that the slaves' plug-ins have found by comparing their stores with the master's. */
 function reportedDivergence(sets: SetContext, set: BrokerSet, now: Instant): string | null {
   const found = faultsOf(sets, set, now).filter(
     ({ kind, isMaster }) => !isMaster && DIVERGENCES.includes(kind),
   );
   if (found.length === 0) return null;
-  const repair =
-    set.master === null || masterComparesSlaves(sets, set)
-      ? "It repairs itself from a running master, which takes longer with a large log. If the alert lasts, read the lines of its broker.log that begin with 'pollux:'."
-      : `It cannot repair itself, because master ${set.master} lacks the current plug-in. ${EMPTY_THE_STORE}`;
-  return `${found.map(({ sentence }) => sentence).join(' ')} Such a broker is not elected. ${repair}`;
+  const isDisputed = found.some(({ kind }) => kind === MASTER_DISPUTED);
+  return `${found.map(({ sentence }) => sentence).join(' ')} Such a broker is not elected. ${repairOf(sets, set, isDisputed)}`;
 }
 
 /** The divergences that the nodes have found by comparing epoch files; see `admit-slaves.ts`. */

@@ -24,6 +24,18 @@ test('a slave that differs is a warning with its own detail, until it has repair
   world.judge();
 });
 
+test('a slave that disputes the copy of its master makes the warning name that master', () => {
+  const world = runningSet(PLUG_IN);
+  world.broker(2).fault = { kind: 'masterDisputed', detail: 'a rebuild has not helped' };
+  world.run(3_000);
+  assert.deepEqual(raised(world), ['brokerDiverged warning']);
+  assert.match(
+    world.alertOf('brokerDiverged') ?? '',
+    /copy of master 1 may be the wrong one.*broker-set elect/,
+  );
+  assert.doesNotMatch(world.alertOf('brokerDiverged') ?? '', /repairs itself/);
+});
+
 test('a full disk and a fault of a later plug-in are warnings, also if only a follower hears the broker', () => {
   const world = runningSet(PLUG_IN);
   world.broker(2).unreachableFrom.add(world.leader);

@@ -4,7 +4,7 @@ import { eventually } from '../../../../support/eventually.ts';
 import type { Broker } from '../../broker.ts';
 import { awaitQueueEnd, type Batch, bodyText, createTopic, hasTopic, reportOf, send } from './requests.ts';
 import { SET, type Stage, type StagedRow } from './stage.ts';
-import { changeByte, logContains, shortenQueue } from './store-files.ts';
+import { bornTimeOf, changeBornTime, changeByte, logContains, shortenQueue } from './store-files.ts';
 
 const SLAVE_DIFFERS = 'brokerDiverged';
 /** The nodes refuse a member for its fault, and any other slave for being no member. */
@@ -120,7 +120,7 @@ async function damagedMaster(stage: Stage): Promise<void> {
   await ground.whole();
 }
 
-/** A message's topic has no checksum, so only the two slaves' agreement shows that the master's copy is the wrong one. */
+/** The time at which a message was sent has no checksum, so only the two slaves' agreement shows that the master's copy is the wrong one. */
 async function outvotedMaster(stage: Stage): Promise<void> {
   const { first, second, findings, ground } = stage;
   const slaves = ground.brokers.filter((broker) => broker !== first);
@@ -128,7 +128,9 @@ async function outvotedMaster(stage: Stage): Promise<void> {
   await createTopic(first, batch.topic);
   await send(first, batch);
   for (const broker of ground.brokers) await awaitQueueEnd(broker, batch.topic, batch.count);
-  changeByte(first, batch.topic);
+  const body = bodyText(batch.name, 0);
+  const bornTime = bornTimeOf(first, body);
+  changeBornTime(first, body);
   // The slave that compares first reports a fault, and leaves the sync state set until both slaves have outvoted the master.
   // The master can report its damage before that slave has left. So the test also waits for the end of the slave's fault.
   const hasFaultySlave = async (): Promise<boolean> =>
@@ -138,14 +140,17 @@ async function outvotedMaster(stage: Stage): Promise<void> {
   await eventually('no slave reports a fault', async () => !(await hasFaultySlave()));
   await stage.awaitMembers(ground.brokers.length);
   for (const slave of slaves)
-    findings.expect(logContains(slave, batch.topic), `${slave.name} has copied the master's changed byte`);
+    findings.expect(
+      bornTimeOf(slave, body) === bornTime,
+      `${slave.name} has copied the master's changed byte`,
+    );
 
   await stage.elect(second);
   await stage.awaitWrites(second);
   const handler = await stage.startHandler({ topic: batch.topic });
   await handler.readToEnd(second);
   handler.expectAll(batch, 'messages at the successor of an outvoted master');
-  await eventually('the old master has repaired its log', () => logContains(first, batch.topic));
+  await eventually('the old master has repaired its log', () => bornTimeOf(first, body) === bornTime);
 }
 
 /** RocketMQ first copies the topics 10 s after a slave's start, and the slave can be elected long before that. */

@@ -24,6 +24,8 @@ const ALL_QUEUES = -1;
 /** A broker refuses a POP request for more messages. */
 const MOST_POPPED = 32;
 const READ_AND_WRITE = 6;
+/** A broker refuses a send that has waited too long in its queue. */
+const SENDS_AT_ONCE = 100;
 /** All bodies have this length by default, so that the messages of one topic take the same room in the log. */
 const BODY_BYTES = 32;
 
@@ -88,6 +90,23 @@ const sendsOf = ({
 /** Sends the messages in their order. Throws unless each gets SEND_OK. */
 export async function send(master: Broker, batch: Batch): Promise<void> {
   for (const request of sendsOf(batch)) await ask(master, ADMIN_REQUEST.sendMessage, request);
+}
+
+/** Sends one message to each queue of a topic. Throws unless each gets SEND_OK. */
+export async function sendToEachQueue(master: Broker, topic: string, queueCount: number): Promise<void> {
+  const requests = Array.from({ length: queueCount }, (_, queue) =>
+    sendsOf({ topic, name: topic, count: 1, queue }),
+  ).flat();
+  for (let from = 0; from < requests.length; from += SENDS_AT_ONCE) {
+    const answers = await askAll(
+      master,
+      ADMIN_REQUEST.sendMessage,
+      requests.slice(from, from + SENDS_AT_ONCE),
+    );
+    const other = answers.find(({ code }) => code !== RESPONSE.success);
+    if (other !== undefined)
+      throw new Error(`${master.name} answers a send with ${other.code}: ${other.remark}`);
+  }
 }
 
 /** Sends all messages at once to a master that has lost its slave. Throws unless it stores each, and confirms none. */

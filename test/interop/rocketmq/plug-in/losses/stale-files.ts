@@ -15,7 +15,14 @@ import {
   sendUnconfirmed,
 } from './requests.ts';
 import { LOG_FILE_BYTES, SET, type Stage, type StagedRow } from './stage.ts';
-import { epochsOf, hasStoredOffset, leaveHole, readOffsetsFile, writeOffsetsFile } from './store-files.ts';
+import {
+  epochsOf,
+  hasStoredOffset,
+  keptFilesWith,
+  leaveHole,
+  readOffsetsFile,
+  writeOffsetsFile,
+} from './store-files.ts';
 
 /** The slave needs 15 s for the padding over this line. */
 const NARROW_KILOBITS = 500;
@@ -158,6 +165,8 @@ async function truncatedTail(stage: Stage): Promise<void> {
     "the old master has truncated its log, and has its successor's epoch",
     () => epochsOf(first).at(-1) === epochsOf(second).at(-1),
   );
+  const lastFailed = bodyText(failed.name, failed.count - 1);
+  await eventually('the old master has kept its tail', () => keptFilesWith(first, lastFailed).length === 1);
 
   await first.stop();
   await stage.awaitMembers(1);

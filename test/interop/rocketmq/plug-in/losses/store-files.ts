@@ -4,6 +4,7 @@ import { once } from 'node:events';
 import {
   closeSync,
   cpSync,
+  existsSync,
   mkdirSync,
   openSync,
   readdirSync,
@@ -25,6 +26,8 @@ const FIRST_FILE = '0'.repeat(20);
 const QUEUE_ENTRY_BYTES = 20;
 /** Where the file `checkpoint` has the confirm offset. */
 const CONFIRM_OFFSET_POSITION = 32;
+/** In a record with IPv4 addresses, the time of the producer's clock begins this many bytes before the body. */
+const BORN_TIME_BEFORE_BODY = 48;
 
 function logFilesOf(broker: Broker): string[] {
   const folder = join(broker.storeDirectory, 'commitlog');
@@ -53,6 +56,37 @@ function placeOf(broker: Broker, text: string): { readonly file: string; readonl
 export function changeByte(broker: Broker, text: string): void {
   const { file, position } = placeOf(broker, text);
   overwrite(file, position, Buffer.from('#'));
+}
+
+/** The producer's time in the message whose body begins with this text, or null if the log lacks that message. */
+export function bornTimeOf(broker: Broker, body: string): bigint | null {
+  for (const file of logFilesOf(broker)) {
+    const bytes = readFileSync(file);
+    if (bytes.includes(body)) return bytes.readBigInt64BE(bytes.indexOf(body) - BORN_TIME_BEFORE_BODY);
+  }
+  return null;
+}
+
+/** Neither a checksum nor a consume queue covers that time, so only another copy shows this change. */
+export function changeBornTime(broker: Broker, body: string): void {
+  const { file, position } = placeOf(broker, body);
+  overwrite(file, position - BORN_TIME_BEFORE_BODY, Buffer.from([1]));
+}
+
+/** Those files of removed bytes that the plug-in has kept, and that contain this text. */
+export function keptFilesWith(broker: Broker, text: string): string[] {
+  const folder = join(broker.storeDirectory, 'polluxRemoved');
+  const files = existsSync(folder) ? readdirSync(folder).map((name) => join(folder, name)) : [];
+  return files.filter((file) => readFileSync(file).includes(text));
+}
+
+export const removeQueues = ({ storeDirectory }: Broker, topic: string): void =>
+  rmSync(join(storeDirectory, 'consumequeue', topic), { recursive: true });
+
+/** Gives a stopped broker a new disk on which it keeps its id. */
+export function emptyStore({ storeDirectory }: Broker): void {
+  for (const name of readdirSync(storeDirectory))
+    if (name !== 'brokerIdentity') rmSync(join(storeDirectory, name), { recursive: true });
 }
 
 /** Overwrites the broker's log with zeros from this text to the log's end, as a write to a full disk leaves it. */
