@@ -78,6 +78,8 @@
             <configuration>
               <workingDirectory>${project.build.directory}</workingDirectory>
               <redirectTestOutputToFile>true</redirectTestOutputToFile>
+              <!-- RocketMQ's store needs this to unmap its files. -->
+              <argLine>--add-exports java.base/sun.nio.ch=ALL-UNNAMED --add-opens java.base/java.nio=ALL-UNNAMED</argLine>
               <!-- RocketMQ writes its logs below the user's home. -->
               <systemPropertyVariables>
                 <user.home>${project.build.directory}</user.home>
