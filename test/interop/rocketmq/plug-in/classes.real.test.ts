@@ -106,6 +106,17 @@ const BUGS: Readonly<Record<string, SourceBug>> = {
     from: '!service.getServiceName().startsWith(prefix)',
     to: 'false',
   },
+  'a repair does not wait for a missing ballot': {
+    file: 'comparison/Vote',
+    from: 'if (missing > 0) return Outcome.OPEN;',
+    to: '',
+  },
+  'a truncation ignores the votes on later blocks': {
+    file: 'comparison/Diagnosis',
+    from: 'blocked == null ? null : blocked.obstacle',
+    to: 'null',
+  },
+  "a handshake's tail is not kept": { file: 'store/LogTail', from: 'if (files != null)', to: 'if (false)' },
   'a restart clears a fault': {
     file: 'comparison/OwnFault',
     from: '!Files.exists(file)',
