@@ -42,7 +42,7 @@ public final class SmallStore implements AutoCloseable {
     config.setMessageIndexEnable(false);
     config.setEnableCompaction(false);
     config.setTimerWheelEnable(false);
-    BrokerStatsManager statistics = new BrokerStatsManager("test", false);
+    BrokerStatsManager statistics = new BrokerStatsManager(new BrokerConfig());
     stock = new DefaultMessageStore(config, statistics, (topic, id, offset, tag, time, bits, properties) -> {}, new BrokerConfig(), new ConcurrentHashMap<>());
     PrivateFields.setHaService(stock, new AutoSwitchHAService() {
       @Override
