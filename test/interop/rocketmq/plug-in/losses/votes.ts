@@ -31,6 +31,8 @@ import {
 
 /** The plug-in of 0.6.0 waited 12 s for another slave. */
 const LONGER_THAN_FORMER_WAIT_MS = 15_000;
+/** A usual comparison covers the last 64 MiB. A file of the log has 1 MiB, and takes only one message of half that size. */
+const FILES_BEYOND_RECENT_LOG = 70;
 const QUEUES_OF_WIDE_TOPIC = 1_000;
 const MANY_QUEUES = 40_000;
 /** The master names at most 5,000 differing queues in one answer. */
@@ -126,7 +128,11 @@ async function manyQueues(stage: Stage): Promise<void> {
   const hasLostCopy = (): boolean => slavesOf(stage).some((slave) => !logContains(slave, batch.topic));
   if (!(await awaitMasterBlamed(stage, hasLostCopy))) return;
   await expectAtSuccessor(stage, batch);
-  await eventually('the old master has repaired its log', () => logContains(first, batch.topic));
+  await eventually(
+    'the old master has kept its damaged message',
+    () => keptFilesWith(first, batch.name).length > 0,
+  );
+  await stage.ground.whole();
 }
 
 async function voteOutlivesRestarts(stage: Stage): Promise<void> {
@@ -144,6 +150,12 @@ async function voteOutlivesRestarts(stage: Stage): Promise<void> {
     'the alert names the missing vote, or the slave loses its copy',
     async () => hasLostCopy() || (await alertText(stage, 'brokerDiverged')).includes(waits),
   );
+  await send(first, {
+    topic: SET,
+    name: 'filler',
+    count: FILES_BEYOND_RECENT_LOG,
+    bodyBytes: LOG_FILE_BYTES / 2,
+  });
   await second.kill();
   await second.start();
   await sleep(LONGER_THAN_FORMER_WAIT_MS);
@@ -247,7 +259,7 @@ async function formerJar(stage: Stage): Promise<void> {
 export const VOTES_OF_THREE: readonly StagedRow[] = [
   {
     name: 'vote-outlives-restarts',
-    what: 'a slave keeps its copy while the other slave is down, and over its own restart; the two then outvote the master',
+    what: 'a slave keeps its copy while the other slave is down, the log grows, and it restarts itself; the two then outvote the master',
     run: voteOutlivesRestarts,
   },
   {
