@@ -163,7 +163,8 @@ public final class SlaveComparison extends SlaveLoop {
   private void rebuild(Finding finding, List<QueueOutline> newQueues) throws InterruptedException {
     store.tail.holdDispatcher();
     Thread.sleep(DISPATCHER_RESTS_AFTER_MS);
-    store.removedEntries.keep(newQueues);
+    store.removedEntries.keep(newQueues, this::isStopped);
+    if (isStopped()) return;
     new QueueRebuild(store.log, store.queues).run(finding.queues, finding.offset, store.dispatchedUpTo(), this::isStopped);
   }
 

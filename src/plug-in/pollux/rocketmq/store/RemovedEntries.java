@@ -5,6 +5,7 @@ import java.io.IOException;
 import java.io.OutputStream;
 import java.nio.charset.StandardCharsets;
 import java.util.List;
+import java.util.function.BooleanSupplier;
 
 /** Writes the entries of consume queues into {@link RemovedBytes} before a rebuild clears them. Text suits queues in files and in RocksDB alike. */
 public final class RemovedEntries {
@@ -16,7 +17,8 @@ public final class RemovedEntries {
     this.removed = removed;
   }
 
-  public void keep(List<QueueOutline> rebuilt) {
+  /** A change of role waits for this thread, so it can cancel the write. The caller must then leave the queues as they are. */
+  public void keep(List<QueueOutline> rebuilt, BooleanSupplier isCancelled) {
     long bytes = 0;
     for (QueueOutline outline : rebuilt) {
       QueueEntries entries = queues.entriesOf(outline.name);
@@ -28,12 +30,12 @@ public final class RemovedEntries {
     String what = "the entries of " + rebuilt.size() + " queues" + (room < bytes ? " (the file ends after " + room + " bytes)" : "");
     removed.keep(RemovedBytes.Kind.QUEUES, "entries.txt", room, what, file -> {
       OutputStream buffered = new BufferedOutputStream(file);
-      write(rebuilt, room, buffered);
+      write(rebuilt, room, buffered, isCancelled);
       buffered.flush();
     });
   }
 
-  private void write(List<QueueOutline> rebuilt, long room, OutputStream file) throws IOException {
+  private void write(List<QueueOutline> rebuilt, long room, OutputStream file, BooleanSupplier isCancelled) throws IOException {
     long written = 0;
     for (QueueOutline outline : rebuilt) {
       QueueEntries entries = queues.entriesOf(outline.name);
@@ -41,7 +43,7 @@ public final class RemovedEntries {
       for (long index = entries.firstIndex(); index < end; index++) {
         byte[] line = lineOf(outline.name, index, entries.logOffsetAt(index));
         written += line.length;
-        if (written > room) return;
+        if (written > room || isCancelled.getAsBoolean()) return;
         file.write(line);
       }
     }

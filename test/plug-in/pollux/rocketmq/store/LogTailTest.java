@@ -86,8 +86,15 @@ class LogTailTest {
   @Test
   void aRebuildKeepsTheEntriesOfItsQueues() throws Exception {
     long second = store.put("orders", "second");
-    store.view.removedEntries.keep(List.of(QueueOutline.empty(new QueueName("orders", 0))));
+    store.view.removedEntries.keep(List.of(QueueOutline.empty(new QueueName("orders", 0))), () -> false);
     assertEquals(List.of("orders 0 0 0", "orders 0 1 " + second), Files.readAllLines(store.keptFiles().get(0)));
+  }
+
+  @Test
+  void aChangeOfRoleCancelsTheKeepingOfEntries() throws Exception {
+    store.put("orders", "second");
+    store.view.removedEntries.keep(List.of(QueueOutline.empty(new QueueName("orders", 0))), () -> true);
+    assertEquals(List.of(), Files.readAllLines(store.keptFiles().get(0)));
   }
 
   /** Reads the files as mqadmin does, which stops at a file's padding. */
