@@ -7,7 +7,7 @@ import type { TailCounts } from '../state/state.ts';
 export type TailCommand = readonly string[];
 
 export type ParsedTail = {
-  /** The first commands, as many as `TailBounds` allows. */
+  /** The first commands but for keep-alives, as many as `TailBounds` allows. */
   readonly commands: readonly TailCommand[];
   /** The number of further commands, which are counted but not decoded. */
   readonly commandsLeft: number;
@@ -20,17 +20,11 @@ export type ParsedTail = {
 /** The maximum number of commands to decode, and their total size. */
 export type TailBounds = { readonly commands: number; readonly bytes: number };
 
+/** A master sends these to its slaves every second or so. They are not listed, or they would push the writes out of the list. */
+const KEEP_ALIVES = new Set(['PING', 'REPLCONF']);
+
 /** Commands that only keep the stream alive, frame other commands or publish. None of them changes data. */
-const HOUSEKEEPING = new Set([
-  'PING',
-  'REPLCONF',
-  'SELECT',
-  'MULTI',
-  'EXEC',
-  'PUBLISH',
-  'SPUBLISH',
-  'SCRIPT',
-]);
+const HOUSEKEEPING = new Set([...KEEP_ALIVES, 'SELECT', 'MULTI', 'EXEC', 'PUBLISH', 'SPUBLISH', 'SCRIPT']);
 
 const ASTERISK = 0x2a;
 const DOLLAR = 0x24;
@@ -106,7 +100,10 @@ export class TailParser {
   }
 
   #take({ words, next }: Located): void {
-    this.#count(words);
+    const [from, to] = words[0] ?? [0, 0];
+    const name = decoder.decode(this.#bytes.subarray(from, Math.min(to, from + NAME_BYTES))).toUpperCase();
+    this.#count(name, words);
+    if (KEEP_ALIVES.has(name)) return;
     const size = next - this.#at;
     const { commands, bytes } = this.#bounds;
     // After the first skipped command, skip all the rest, so that the list has no hidden gaps.
@@ -117,12 +114,10 @@ export class TailParser {
       return;
     }
     this.#decodedBytes += size;
-    this.#commands.push(words.map(([from, to]) => decoder.decode(this.#bytes.subarray(from, to))));
+    this.#commands.push(words.map(([start, end]) => decoder.decode(this.#bytes.subarray(start, end))));
   }
 
-  #count(words: Located['words']): void {
-    const [from, to] = words[0] ?? [0, 0];
-    const name = decoder.decode(this.#bytes.subarray(from, Math.min(to, from + NAME_BYTES))).toUpperCase();
+  #count(name: string, words: Located['words']): void {
     if (HOUSEKEEPING.has(name)) this.#counts.others += 1;
     else if (PERHAPS_EXPIRIES.has(name) && words.length === 2) this.#counts.perhapsExpiries += 1;
     else this.#counts.writes += 1;

@@ -32,9 +32,9 @@ test('what was written is read back, whatever the words are, and wherever it is 
 });
 
 test('bytes that are no commands are left, and nothing is made up', () => {
-  const text = encoder.encode('*1\r\n$4\r\nPING\r\nnonsense');
+  const text = encoder.encode('*1\r\n$4\r\nEXEC\r\nnonsense');
   const { commands, leftBytes } = parseTail(text);
-  assert.deepEqual([commands, leftBytes], [[['PING']], 8]);
+  assert.deepEqual([commands, leftBytes], [[['EXEC']], 8]);
   assert.equal(parseTail(encoder.encode('*1\r\n$99999999\r\nx')).leftBytes, 16);
 });
 
@@ -55,6 +55,12 @@ test('only what changes data counts as a write, and a deletion of one key may be
   assert.deepEqual(parseTail(streamOf(commands)).counts, { writes: 3, perhapsExpiries: 2, others: 6 });
 });
 
+test('keep-alives do not push a write out of the list', () => {
+  const bytes = streamOf([['ping'], ['REPLCONF', 'GETACK', '*'], ['ping'], ['SET', 'a', '1']]);
+  const { commands, commandsLeft, counts } = parseTail(bytes, { commands: 2, bytes: 10_000 });
+  assert.deepEqual([commands, commandsLeft, counts.others], [[['SET', 'a', '1']], 0, 3]);
+});
+
 test('beyond the bounds commands are counted and not decoded, and nothing behind a gap is shown', () => {
   const large = ['SET', 'k', 'x'.repeat(1_000)];
   const bytes = streamOf([['SET', 'a', '1'], large, ['SET', 'b', '2'], ['DEL', 'a']]);
@@ -66,7 +72,7 @@ test('beyond the bounds commands are counted and not decoded, and nothing behind
 });
 
 test('a long tail is read in turns', () => {
-  const parser = new TailParser(streamOf(Array.from({ length: 100 }, () => ['PING'])), ALL);
+  const parser = new TailParser(streamOf(Array.from({ length: 100 }, () => ['EXEC'])), ALL);
   assert.equal(parser.advance(100), false);
   assert.ok(parser.result().commands.length < 10);
 });
