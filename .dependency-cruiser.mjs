@@ -45,9 +45,9 @@ const mayImport = {
   ],
   'src/governance/paging': [...core('primitives', 'alerts', 'state'), ...npm('zod')],
   'src/governance/readiness': [
-    ...core('primitives', 'broker-config', 'state'),
-    ...governance('brokers'),
-    '^src/rocketmq/client/',
+    ...core('primitives', 'alerts', 'broker-config', 'state'),
+    ...governance('topics', 'brokers'),
+    '^src/rocketmq/(wire|client)/',
     node,
   ],
   'src/governance/topics': [

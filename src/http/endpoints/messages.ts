@@ -15,7 +15,10 @@ import { type HttpListenerPorts, serveBody } from '../endpoint.ts';
 function checkInIdc({ nodeApi }: HttpListenerPorts): Result<null> {
   const { node, site } = nodeApi.status();
   return nodeApi.state().sites.get(site)?.kind === 'witness'
-    ? refused('witnessNode', `${node} is the witness, which neither reads nor sends messages. Ask a node in an IDC.`)
+    ? refused(
+        'witnessNode',
+        `${node} is the witness, which neither reads nor sends messages. Ask a node in an IDC.`,
+      )
     : accepted(null);
 }
 
