@@ -7,6 +7,7 @@ import { must } from '../../../../src/core/primitives/assert.ts';
 import { whyNoFormer } from '../../../real/former-build.ts';
 import { eventually } from '../../../support/eventually.ts';
 import { leftOutIf } from '../../../support/left-out.ts';
+import { longFile } from '../../../support/long.ts';
 import type { Broker } from '../broker.ts';
 import { buildFormerJar } from '../former-jar.ts';
 import type { GroundPlanner } from '../ground.ts';
@@ -14,6 +15,8 @@ import { BROKER_HOOK } from '../jars.ts';
 import { testRows } from '../row-tests.ts';
 import { awaitQueueEnd, reportOf, send } from './losses/requests.ts';
 import { rowsOn, SET, type Stage, setPlan } from './losses/stage.ts';
+
+longFile('rocketmq');
 
 /** The commit of 0.5.0. */
 const OUTDATED_RELEASE = 'feeede52';
