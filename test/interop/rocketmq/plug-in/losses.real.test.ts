@@ -23,6 +23,7 @@ import {
 } from './losses/redeliveries.ts';
 import { refusedRedeliveries } from './losses/refused-writes.ts';
 import {
+  CONFIRMED_INSIDE_RECORD,
   LOCKED_STORE,
   LONG_RETRY_TOPICS,
   queuesBehind,
@@ -51,6 +52,12 @@ const pairOnRocksDb: GroundPlanner = () => setPlan(() => ({ storeType: 'defaultR
 const quietThree: GroundPlanner = () => setPlan(() => ({}), { idcs: ['idc-a', 'idc-a', 'idc-b'] });
 const oldestPair: GroundPlanner = () =>
   setPlan(() => ({ ...QUICK_REDELIVERY, useServerSideResetOffset: true }), { version: 'older' });
+
+/**
+ * A POP consumer leaves timers that fall due a minute later. If one falls due while replication is stalled, the master redelivers
+ * nothing until the stall ends. So rows that need a redelivery during a stall do not follow other rows.
+ */
+const pairWithoutEarlierTimers: GroundPlanner = () => setPlan(() => QUICK_REDELIVERY);
 
 /** The brokers write their queues to files and to RocksDB, as during a migration. They read the files. */
 const pairWithDoubleWrites: GroundPlanner = () =>
@@ -108,13 +115,14 @@ testRows(
       UNCOPIED_TOPICS,
       SHARED_CHECKPOINT_KEY,
       refusedRedeliveries('newest'),
-      ...LONG_RETRY_TOPICS,
     ]),
+    ...rowsOn(pairWithoutEarlierTimers, LONG_RETRY_TOPICS),
     ...rowsOn(quietPair, [
       TRUNCATED_TAIL,
       TAIL_AT_ORDERLY_STOP,
       ...queuesBehind('files'),
       LOCKED_STORE,
+      ...CONFIRMED_INSIDE_RECORD,
       UNCONFIRMED_GROUP,
       OTHER_LIBRARIES,
       OLD_CONSUMER,

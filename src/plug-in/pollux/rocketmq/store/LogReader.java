@@ -158,11 +158,14 @@ public final class LogReader {
   private int sizeAt(ByteBuffer bytes, int position, long offsetOfBytes) {
     if (bytes.limit() - position < HEADER_BYTES) return NO_RECORD;
     int size = bytes.getInt(position);
-    int magic = bytes.getInt(position + Integer.BYTES);
-    boolean isKnown = magic == MessageDecoder.MESSAGE_MAGIC_CODE || magic == MessageDecoder.MESSAGE_MAGIC_CODE_V2
-        || magic == CommitLog.BLANK_MAGIC_CODE;
     boolean fitsFile = size >= HEADER_BYTES && offsetOfBytes + position + size <= endOfFile(offsetOfBytes);
-    return isKnown && fitsFile ? size : NO_RECORD;
+    return beginsRecord(bytes.getInt(position + Integer.BYTES)) && fitsFile ? size : NO_RECORD;
+  }
+
+  /** A record is a message in either format, or the padding at the end of a file. */
+  static boolean beginsRecord(int magic) {
+    return magic == MessageDecoder.MESSAGE_MAGIC_CODE || magic == MessageDecoder.MESSAGE_MAGIC_CODE_V2
+        || magic == CommitLog.BLANK_MAGIC_CODE;
   }
 
   /** Gives {@code reader} the bytes from this offset to the end of their file, which cannot be unmapped in the meantime. */

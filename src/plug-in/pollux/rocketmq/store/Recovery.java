@@ -21,7 +21,7 @@ public final class Recovery implements CommitLogDispatcher {
   private final ConsumeQueues queues;
   private final LogReader log;
   private final List<CommitLogDispatcher> dispatchers;
-  /** The true confirm offset, if {@link LongTopics} has raised the stored one. */
+  /** The true confirm offset, if {@link StoredConfirmOffset} has raised the stored one. */
   private final OptionalLong heldOffset;
   private boolean hasLoadDispatched;
 
@@ -33,7 +33,7 @@ public final class Recovery implements CommitLogDispatcher {
     this.store = store;
     this.queues = queues;
     log = LogReader.duringLoad(store);
-    heldOffset = LongTopics.raiseConfirmOffset(store.getMessageStoreConfig());
+    heldOffset = StoredConfirmOffset.prepareLoad(store.getMessageStoreConfig());
     dispatchers = new ArrayList<>(store.getDispatcherList());
     store.getDispatcherList().clear();
     store.getDispatcherList().add(this);
@@ -53,7 +53,7 @@ public final class Recovery implements CommitLogDispatcher {
     int position = list.indexOf(this);
     list.remove(position);
     list.addAll(position, dispatchers);
-    if (heldOffset.isPresent()) LongTopics.restoreConfirmOffset(store, heldOffset.getAsLong());
+    if (heldOffset.isPresent()) StoredConfirmOffset.restore(store, heldOffset.getAsLong());
   }
 
   /**

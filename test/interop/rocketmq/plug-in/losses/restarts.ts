@@ -3,12 +3,29 @@ import { must } from '../../../../../src/core/primitives/assert.ts';
 import { eventually } from '../../../../support/eventually.ts';
 import { REPLICATION_PORT } from '../../broker.ts';
 import { holdRedelivery } from './redeliveries.ts';
-import { type Batch, extentOf, reportOf, send, sendUnconfirmed } from './requests.ts';
-import type { Stage, StagedRow } from './stage.ts';
-import { copyQueues, lockStore, logContains, storedConfirmOffset } from './store-files.ts';
+import {
+  awaitQueueEnd,
+  type Batch,
+  bodyText,
+  extentOf,
+  reportOf,
+  send,
+  sendUnconfirmed,
+} from './requests.ts';
+import { LOG_FILE_BYTES, type Stage, type StagedRow } from './stage.ts';
+import {
+  copyQueues,
+  lockStore,
+  logContains,
+  offsetInLog,
+  storeConfirmOffset,
+  storedConfirmOffset,
+} from './store-files.ts';
 
 /** The group has the topic's name, so the name of their retry topic has 128 characters. RocketMQ alone cannot start with 128. */
 const LONG_TOPIC_CHARACTERS = 60;
+/** A record without a transaction has zeros this many bytes before its body. RocketMQ fails if it reads zeros as a record's size. */
+const ZEROS_BEFORE_BODY = 12;
 
 type Batches = { readonly fetched: Batch; readonly unconfirmed: Batch };
 
@@ -151,6 +168,32 @@ async function startOnLockedStore(stage: Stage): Promise<void> {
   handler.expectAll(batch, 'messages with SEND_OK');
 }
 
+/**
+ * Replication copies bytes, and not records, so a confirm offset can lie anywhere in the log. The row stores such an offset, which
+ * a broker leaves by chance if it ends during a burst of sends.
+ */
+async function confirmedInsideRecord(stage: Stage, record: 'message' | 'padding'): Promise<void> {
+  const { second } = stage;
+  const topic = `confirmed-inside-${record}`;
+  // A file of the log takes one such message, and padding fills the rest of it.
+  const earlier = { topic, name: `before-${record}`, count: 3, bodyBytes: LOG_FILE_BYTES / 2 };
+  const later = { topic, name: 'later', count: 3 };
+  await stage.createTopic(topic);
+  await send(stage.first, earlier);
+  await awaitQueueEnd(second, topic, earlier.count);
+  await second.stop();
+  const body = offsetInLog(second, bodyText(earlier.name, 1));
+  const offsets = { message: body - ZEROS_BEFORE_BODY, padding: body + (LOG_FILE_BYTES * 3) / 4 };
+  storeConfirmOffset(second, offsets[record]);
+  await stage.repair();
+  await stage.elect(second);
+  await stage.awaitWrites(second);
+  await send(second, later);
+  const handler = await stage.startHandler({ topic });
+  await handler.awaitEach([earlier, later]);
+  handler.expectEach([earlier, later], 'messages with SEND_OK');
+}
+
 async function replacedWithLongTopic(stage: Stage): Promise<void> {
   const { first, second } = stage;
   const { fetched, unconfirmed } = await storeLongRetry(stage, 'long-name-replaced');
@@ -201,6 +244,19 @@ export const LOCKED_STORE: StagedRow = {
   what: 'a broker that fails to start because its store is locked keeps its confirm offset, and starts at the next attempt',
   run: startOnLockedStore,
 };
+
+export const CONFIRMED_INSIDE_RECORD: readonly StagedRow[] = [
+  {
+    name: 'confirm-offset-in-padding',
+    what: 'a slave whose stored confirm offset lies in the padding of a file starts, and can be elected',
+    run: (stage) => confirmedInsideRecord(stage, 'padding'),
+  },
+  {
+    name: 'confirm-offset-in-message',
+    what: 'a slave whose stored confirm offset lies inside a message starts, and can be elected',
+    run: (stage) => confirmedInsideRecord(stage, 'message'),
+  },
+];
 
 export const queuesBehind = (store: 'files' | 'rocksdb' | 'both'): readonly StagedRow[] => [
   {

@@ -118,6 +118,18 @@ export function copyQueues({ storeDirectory }: Broker): () => void {
 export const storedConfirmOffset = (broker: Broker): number =>
   Number(readFileSync(join(broker.storeDirectory, 'checkpoint')).readBigInt64BE(CONFIRM_OFFSET_POSITION));
 
+/** The offset of this text in the broker's log. */
+export function offsetInLog(broker: Broker, text: string): number {
+  const { file, position } = placeOf(broker, text);
+  return Number(basename(file)) + position;
+}
+
+export function storeConfirmOffset({ storeDirectory }: Broker, offset: number): void {
+  const bytes = Buffer.alloc(BigInt64Array.BYTES_PER_ELEMENT);
+  bytes.writeBigInt64BE(BigInt(offset));
+  overwrite(join(storeDirectory, 'checkpoint'), CONFIRM_OFFSET_POSITION, bytes);
+}
+
 /**
  * Locks a stopped broker's store, as a process that is still stopping would. Returns the function that ends the lock.
  * Python takes the lock, because Node.js has no call for the kind that Java respects.

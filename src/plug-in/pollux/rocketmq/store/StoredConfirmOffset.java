@@ -24,37 +24,47 @@ import org.apache.rocketmq.store.config.MessageStoreConfig;
 import org.apache.rocketmq.store.config.StorePathConfigHelper;
 
 /**
- * Lets a broker start whose log has an unconfirmed message of a topic with more than 127 characters, as a POP retry topic can have.
+ * Gives a loading store a confirm offset from which it can parse its log. From 5.2 on, a store whose queues are files does that as
+ * it loads, and the broker does not start if it fails. Two stored offsets make it fail.
  *
- * <p>Such a message is stored in a second record format. From 5.2 on, a loading store whose queues are files parses its log from the
- * stored confirm offset on, does not know that format there, and fails. So for the load only, this class moves the stored offset behind
- * the last such record. {@link Recovery} keeps the messages in between out of the queues.
+ * <p>Replication copies bytes, so the offset can lie inside a message, or inside the padding at the end of a file. This class moves
+ * such an offset back to the start of its record. No message loses its confirmation by that.
+ *
+ * <p>An unconfirmed message of a topic with more than 127 characters, as a POP retry topic can have, has a second record format, which
+ * that parser does not know. So for the load only, this class moves the stored offset behind the last such record. {@link Recovery}
+ * keeps the messages in between out of the queues.
  */
-final class LongTopics {
+final class StoredConfirmOffset {
   /** Holds the true confirm offset while the stored one is raised, in case the broker ends during the load. */
   private static final String NOTE_FILE = "polluxConfirmOffset";
 
   private final long confirmOffset;
-  /** The confirm offset, rounded down to the start of a record. A slave's confirm offset can lie inside a record. */
+  /** The confirm offset, rounded down to the start of a record. */
   private long recordStart;
+  /** False also if the log is damaged before the offset. The store's own recovery deals with that. */
+  private boolean isInsideRecord;
   private long endOfLastLongRecord;
 
-  private LongTopics(long confirmOffset) {
+  private StoredConfirmOffset(long confirmOffset) {
     this.confirmOffset = confirmOffset;
     recordStart = confirmOffset;
   }
 
-  /** Runs before the store is loaded. Returns the offset to restore afterwards, or nothing if the store needs no help. */
-  static OptionalLong raiseConfirmOffset(MessageStoreConfig config) throws IOException {
+  /** Runs before the store is loaded. Returns the offset to restore afterwards, or nothing if the stored one was not raised. */
+  static OptionalLong prepareLoad(MessageStoreConfig config) throws IOException {
     String path = StorePathConfigHelper.getStoreCheckpoint(config.getStorePathRootDir());
     if (!new File(path).isFile()) return OptionalLong.empty();
     StoreCheckpoint checkpoint = new StoreCheckpoint(path);
     try {
       Path note = noteOf(config);
       boolean hasNote = note.toFile().length() == Long.BYTES;
-      LongTopics scan = new LongTopics(hasNote ? ByteBuffer.wrap(Files.readAllBytes(note)).getLong() : checkpoint.getConfirmPhyOffset());
+      long confirmOffset = hasNote ? ByteBuffer.wrap(Files.readAllBytes(note)).getLong() : checkpoint.getConfirmPhyOffset();
+      StoredConfirmOffset scan = new StoredConfirmOffset(confirmOffset);
       for (File file : logFilesOf(config)) scan.read(file);
-      if (!hasNote && scan.endOfLastLongRecord <= scan.confirmOffset) return OptionalLong.empty();
+      if (!hasNote && scan.endOfLastLongRecord <= confirmOffset) {
+        if (scan.isInsideRecord) checkpoint.setConfirmPhyOffset(scan.recordStart);
+        return OptionalLong.empty();
+      }
       byte[] trueOffset = ByteBuffer.allocate(Long.BYTES).putLong(scan.recordStart).array();
       Files.write(note, trueOffset, StandardOpenOption.CREATE, StandardOpenOption.SYNC);
       // The file "abort" makes this load a recovery from a crash, which also drops the newest file of the index of keys. If the load
@@ -68,7 +78,7 @@ final class LongTopics {
   }
 
   /** Restores the true confirm offset, within the bounds of the log. The load may have truncated a damaged log. */
-  static void restoreConfirmOffset(DefaultMessageStore store, long offset) throws IOException {
+  static void restore(DefaultMessageStore store, long offset) throws IOException {
     store.setConfirmOffset(Math.max(store.getMinPhyOffset(), Math.min(offset, store.getConfirmOffset())));
     store.getStoreCheckpoint().flush();
     Files.delete(noteOf(store.getMessageStoreConfig()));
@@ -109,8 +119,8 @@ final class LongTopics {
       if (start <= confirmOffset) recordStart = start;
       int size = bytes.getInt(position);
       int magic = bytes.getInt(position + Integer.BYTES);
-      boolean isMessage = magic == MessageDecoder.MESSAGE_MAGIC_CODE || magic == MessageDecoder.MESSAGE_MAGIC_CODE_V2;
-      if (!isMessage || size < HEADER_BYTES || size > bytes.limit() - position) return;
+      if (!LogReader.beginsRecord(magic) || size < HEADER_BYTES || size > bytes.limit() - position) return;
+      if (start < confirmOffset && confirmOffset < start + size) isInsideRecord = true;
       if (magic == MessageDecoder.MESSAGE_MAGIC_CODE_V2) endOfLastLongRecord = Math.max(endOfLastLongRecord, start + size);
       position += size;
     }
