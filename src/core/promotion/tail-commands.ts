@@ -7,7 +7,7 @@ import type { TailCounts } from '../state/state.ts';
 export type TailCommand = readonly string[];
 
 export type ParsedTail = {
-  /** The first commands but for keep-alives, as many as `TailBounds` allows. */
+  /** The first commands, as many as `TailBounds` allows. Keep-alives are left out. */
   readonly commands: readonly TailCommand[];
   /** The number of further commands, which are counted but not decoded. */
   readonly commandsLeft: number;
@@ -20,7 +20,7 @@ export type ParsedTail = {
 /** The maximum number of commands to decode, and their total size. */
 export type TailBounds = { readonly commands: number; readonly bytes: number };
 
-/** A master sends these to its slaves every second or so. They are not listed, or they would push the writes out of the list. */
+/** A master sends these commands to its slaves at regular intervals. In the list, they would crowd out the writes. */
 const KEEP_ALIVES = new Set(['PING', 'REPLCONF']);
 
 /** Commands that only keep the stream alive, frame other commands or publish. None of them changes data. */

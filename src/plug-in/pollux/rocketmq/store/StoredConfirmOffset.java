@@ -24,11 +24,11 @@ import org.apache.rocketmq.store.config.MessageStoreConfig;
 import org.apache.rocketmq.store.config.StorePathConfigHelper;
 
 /**
- * Gives a loading store a confirm offset from which it can parse its log. From 5.2 on, a store whose queues are files does that as
- * it loads, and the broker does not start if it fails. Two stored offsets make it fail.
+ * Gives a loading store a confirm offset from which it can parse its log. From 5.2 on, a store whose queues are files parses the
+ * log from that offset on. If the parser fails, the broker does not start. The parser can fail in two cases.
  *
  * <p>Replication copies bytes, so the offset can lie inside a message, or inside the padding at the end of a file. This class moves
- * such an offset back to the start of its record. No message loses its confirmation by that.
+ * such an offset back to the start of its record. Every confirmed message stays confirmed.
  *
  * <p>An unconfirmed message of a topic with more than 127 characters, as a POP retry topic can have, has a second record format, which
  * that parser does not know. So for the load only, this class moves the stored offset behind the last such record. {@link Recovery}
@@ -41,7 +41,7 @@ final class StoredConfirmOffset {
   private final long confirmOffset;
   /** The confirm offset, rounded down to the start of a record. */
   private long recordStart;
-  /** False also if the log is damaged before the offset. The store's own recovery deals with that. */
+  /** Stays false if the scan meets damage before the confirm offset. The store's own recovery handles such damage. */
   private boolean isInsideRecord;
   private long endOfLastLongRecord;
 
