@@ -74,16 +74,17 @@ type FoundingTerms = {
   readonly tokenSha256: string;
   /** Sentinel and RocketMQ clients may connect without TLS and without a login. */
   readonly plainClients: boolean;
+  readonly brokerRanges: readonly string[];
 };
 
 /**
  * Closes the operators' requests at the RocketMQ listener. Brokers and clients send none, so they need no account. A tier
  * without that listener refuses them from every address, so that they are not open if a node gets the listener later.
  */
-function rocketmqSectionOf({ rocketmq }: NodeEntry): object {
+function rocketmqSectionOf({ rocketmq }: NodeEntry, { brokerRanges }: FoundingTerms): object {
   if (rocketmq === null) return { operatorRanges: [] };
   const account = { accessKey: MQADMIN.accessKey, secretKey: { file: MQADMIN.secretFile }, role: 'operator' };
-  return { signatures: { requiredFor: ['operators'], accounts: [account] } };
+  return { brokerRanges, signatures: { requiredFor: ['operators'], accounts: [account] } };
 }
 
 /** Files are named relative to the configuration, so that the folder works wherever it is copied. */
@@ -104,7 +105,7 @@ export function foundingFile(self: NodeEntry, nodes: readonly NodeEntry[], terms
     peerSecret: { file: 'peer-secret' },
     operatorTokenSha256: terms.tokenSha256,
     redis: { steeringSecret: { file: 'steering-secret' } },
-    rocketmq: rocketmqSectionOf(self),
+    rocketmq: rocketmqSectionOf(self, terms),
     // Backups would let a stolen witness give away the tier's past as well.
     ...(self.siteKind === 'idc' && { backups }),
   });

@@ -84,12 +84,8 @@ function listenerWarnings({ node, nodes, listen, placeOf }: Configuration): stri
 
 /** Warns of RocketMQ settings that protect less than they seem to. */
 function rocketmqWarnings({ rocketmq, placeOf }: Configuration): string[] {
-  const { brokers, clusters = [], brokerRanges, listenerTls } = rocketmq ?? {};
+  const listenerTls = rocketmq?.listenerTls;
   const warnings: string[] = [];
-  if (brokerRanges === undefined && [brokers, ...clusters].some((section) => section?.account))
-    warnings.push(
-      `${placeOf(['rocketmq'])}: any client that registers as a broker receives signed requests, and could replay them at real brokers; set rocketmq.brokerRanges`,
-    );
   if (
     listenerTls?.mode === 'permissive' &&
     listenerTls.caFile !== undefined &&

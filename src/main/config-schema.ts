@@ -250,7 +250,7 @@ const rocketmq = z.strictObject({
     .min(1, 'needs a range, or no broker could be failed over')
     .optional()
     .describe(
-      'The node connects to registered brokers only in these ranges, and cannot fail over a broker outside them. By default, it connects to brokers at any address.',
+      "The addresses of brokers, and of their NAT gateways. A broker on a new host joins only from these ranges, or with a signature; by default, only from the node's own loopback addresses. If this is set, the node connects to no broker outside the ranges, and cannot fail such a broker over.",
     ),
   orderMessageEnable: flag(
     false,

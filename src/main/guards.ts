@@ -5,7 +5,9 @@
 
 import type { RocketmqAccessAnswer } from '../contract/status.ts';
 import { auditLogOf } from '../core/access/audit.ts';
+import type { NodeFinding } from '../core/node/node-health.ts';
 import type { ClockPort } from '../core/node/ports.ts';
+import { nodeName } from '../core/primitives/identifiers.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import type { MetadataState } from '../core/state/state.ts';
 import type { AddressFilter } from '../net/inbound/address-ranges.ts';
@@ -18,7 +20,9 @@ import type { Logger } from '../platform/logger.ts';
 import type { MetricsRegistry } from '../platform/metrics.ts';
 import type { PeerGuard } from '../platform/peers/acceptor.ts';
 import { type DialGuard, WITHHELD_REASONS } from '../rocketmq/client/broker-client.ts';
+import type { RocketmqListenerPorts } from '../rocketmq/listener/ports.ts';
 import type { Configuration } from './config.ts';
+import { RefusedHosts } from './refused-hosts.ts';
 import { admitsAnyOperator, configuredGaps } from './security/gaps.ts';
 import { filterOfRanges } from './security/settings.ts';
 
@@ -60,7 +64,11 @@ export function rocketmqFilterOf({ rocketmq }: Configuration, setting: RangesSet
   return ranges === undefined ? () => true : filterOfRanges(`rocketmq.${setting}`, ranges);
 }
 
+/** Without `rocketmq.brokerRanges`, a new broker may join only on the node's own host. */
+const LOOPBACK = ['127.0.0.0/8', '::1/128'];
+
 export class ListenerGuards {
+  readonly #refusedHosts = new RefusedHosts();
   readonly #configuration: Configuration;
   readonly #ports: GuardsPorts;
   readonly #descriptorLimit = readDescriptorLimit();
@@ -155,6 +163,25 @@ export class ListenerGuards {
     };
   }
 
+  ofBrokerHosts(): Pick<RocketmqListenerPorts, 'mayJoin' | 'onRefusedHost'> {
+    const warn = this.#warner('broker.hostRefused');
+    return {
+      mayJoin: filterOfRanges(
+        'rocketmq.brokerRanges',
+        this.#configuration.rocketmq?.brokerRanges ?? LOOPBACK,
+      ),
+      onRefusedHost: (address, why) => {
+        this.#refusedHosts.note(address, why, performance.now());
+        const total = this.#count('login rocketmq');
+        warn({ address, why, total }, `${address} was refused as a RocketMQ broker: ${why}`);
+      },
+    };
+  }
+
+  findings(): readonly NodeFinding[] {
+    return this.#refusedHosts.findings(nodeName(this.#configuration.node), performance.now());
+  }
+
   /** The address filter for a list of ranges in the configuration. If the list is absent, every address passes. */
   filterOf(setting: RangesSetting): AddressFilter {
     return rocketmqFilterOf(this.#configuration, setting);
@@ -173,7 +200,7 @@ export class ListenerGuards {
     };
   }
 
-  /** Warns at the start about gaps in security, unrestricted RocketMQ access and a low limit of open files. */
+  /** Warns at the start about gaps in security, missing ranges of RocketMQ brokers and a low limit of open files. */
   announce(print: (line: string) => void): void {
     const say = (event: string, line: string): void => {
       this.#ports.logger.warn({ event }, line);
@@ -184,8 +211,8 @@ export class ListenerGuards {
       this.#ports.logger.warn({ event: 'security.gap', gap: name }, message);
     if (this.rocketmqAccess()?.brokerAddresses === 'open')
       say(
-        'rocketmq.openToBrokers',
-        'this node connects to any address that is registered as a RocketMQ broker; rocketmq.brokerRanges limits that',
+        'rocketmq.noBrokerRanges',
+        'this node refuses a RocketMQ broker on a new host, unless that broker signs its requests; list the hosts of brokers in rocketmq.brokerRanges',
       );
     const clients = this.#clientDescriptors();
     if (clients < FEW_CLIENTS)

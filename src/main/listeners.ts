@@ -135,7 +135,7 @@ export function openListeners(configuration: Configuration, ports: ListenersPort
           ? [{ name: 'development', message: 'This is `pollux dev`, where every caller is an admin.' }]
           : [
               ...securityGapsOf(configuration, nodes(), ports.transport.peers()),
-              ...stateGaps(nodeApi.state()),
+              ...stateGaps(configuration, nodeApi.state()),
             ],
       console: consoleSettingsOf(configuration, nodes, ports.logger),
       machine: () =>
@@ -280,6 +280,7 @@ function rocketmqListenerOf(
       idcOfAddress,
       guard: guards.ofListener('rocketmq'),
       brokers,
+      ...guards.ofBrokerHosts(),
       isOperator: guards.filterOf('operatorRanges'),
       onBug: (error, command) => logBug(error, { command }),
       onTurnedAway: (address, reason) => {

@@ -226,7 +226,8 @@ async function openNode(
   clock.follow(runtime);
   const nodeApi = runtime.nodeApi();
   const chores: Chore[] = [];
-  const findings = findingsOf(configuration, runtime, sharing, rocketmq, () => [governance, ...chores]);
+  const reporters = (): readonly Reporter[] => [governance, guards, ...chores];
+  const findings = findingsOf(configuration, runtime, sharing, rocketmq, reporters);
   const { alerts, metrics } = watchNode(transport, runtime, findings, shared, () => governance);
   const governance: Governance = openGovernance(configuration, { ...shared, nodeApi, transport, alerts });
   const parts = { ...shared, runtime, metrics, alerts, transport, governance, brokers: rocketmq };
@@ -248,8 +249,7 @@ async function openNode(
     recordAdmission: (at) => log.recordAdmission(at),
     makeLoop: (at) => makeLoop({ voters: [], admission: at }),
   });
-  print(`${self} at ${ownEntryOf(configuration).site} listens on ${httpUrl}`);
-  guards.announce(print);
+  announce(configuration, httpUrl, guards, print);
   const measuring = askBrokersInTurn(asking, nodeApi, systemTimers);
   for (const start of CHORES) chores.push(...start(configuration, parts));
   const ties = { ...identity, candidate: own.candidate, autoDeclare, print, isTerminal };
@@ -266,13 +266,25 @@ async function openNode(
   };
 }
 
-/** The problems of nodes that the loop, the client of brokers, the worker, the chores, the disk and the certificates show. */
+function announce(
+  configuration: Configuration,
+  httpUrl: string,
+  guards: ListenerGuards,
+  print: ProcessPorts['print'],
+): void {
+  print(`${configuration.node} at ${ownEntryOf(configuration).site} listens on ${httpUrl}`);
+  guards.announce(print);
+}
+
+type Reporter = Pick<Chore, 'findings'>;
+
+/** The problems of nodes that the loop, the client of brokers, the worker, the listeners, the chores, the disk and the certificates show. */
 function findingsOf(
   configuration: Configuration,
   runtime: Runtime,
   sharing: SharedFindings,
   rocketmq: BrokerClient,
-  workers: () => readonly Pick<Chore, 'findings'>[],
+  reporters: () => readonly Reporter[],
 ) {
   const self = nodeName(configuration.node);
   const { state, nodeHealth } = runtime.nodeApi();
@@ -281,7 +293,7 @@ function findingsOf(
   return () => {
     const own = [
       ...accessFindings(self, rocketmq, state()),
-      ...workers().flatMap((worker) => worker.findings?.() ?? []),
+      ...reporters().flatMap((reporter) => reporter.findings?.() ?? []),
       ...ofDisk(performance.now()),
       ...ofCertificates(Date.now()),
     ];

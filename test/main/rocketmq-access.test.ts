@@ -92,8 +92,7 @@ test('a check names the setting that cannot work', () => {
 
 test('a check warns of settings that protect less than they seem to', () => {
   const brokers = { account: accountOf('one') };
-  assert.match(check({ brokers }), /set rocketmq\.brokerRanges/);
-  assert.equal(check({ brokers, brokerRanges: ['10.0.0.0/8'], listenerTls: files }), '');
+  assert.equal(check({ brokers, listenerTls: files }), '');
   assert.match(check({ listenerTls: { ...files, caFile: 'ca.pem' } }), /`mode: enforcing`/);
 });
 

@@ -120,7 +120,7 @@ test('node by node it refuses plain text and callers without a token', async () 
     for (const step of ['enforce-tls', 'require-tokens', 'require-session-secrets'])
       await secure(step, '--config', node.configFile);
     await restart(node);
-    assert.deepEqual(await gapsOf(node), ['unsignedOperators', 'unsignedBrokers']);
+    assert.deepEqual(await gapsOf(node), ['unsignedOperators']);
     assert.equal((await fetch(`${node.httpUrl}/v1/status`)).status, 400);
   }
 });

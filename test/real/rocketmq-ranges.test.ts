@@ -62,11 +62,11 @@ const accessOf = async (): Promise<unknown> =>
   statusAnswerSchema.parse((await tier.call('GET', '/v1/status')).body).rocketmqAccess;
 
 describe('without ranges', () => {
-  it('the start, the status and the command line say that all is open', async () => {
+  it('the start, the status and the command line say that the settings are missing', async () => {
     assert.deepEqual(await accessOf(), { operatorRequests: 'open', brokerAddresses: 'open' });
     const [node] = tier.nodes;
     const warnings =
-      /"warn".*(brokerRanges limits that|set rocketmq.signatures with requiredFor: \[operators\])/;
+      /"warn".*(hosts of brokers in rocketmq.brokerRanges|set rocketmq.signatures with requiredFor: \[operators\])/;
     await eventually('both are logged', () => logLinesOf(node, warnings).length === 2);
     const { stdout } = await runPollux(['status', '--node', node.httpUrl]);
     assert.match(stdout, /mqadmin: +open to every address; rocketmq.signatures or operatorRanges/);

@@ -24,7 +24,7 @@ import { readBack } from '../support/read-back.ts';
 import { remotingClient } from '../support/remoting-client.ts';
 import { type Condition, ELECTION, repeatOn } from '../support/repeat-on.ts';
 import { type SentinelWriter, startSentinelWriter } from '../support/sentinel-writer.ts';
-import { createSites, type Sites } from '../support/sites.ts';
+import { createSites, LAB_RANGE, type Sites } from '../support/sites.ts';
 import {
   environmentOf,
   foundTier,
@@ -82,6 +82,8 @@ async function startInitTier(): Promise<Tier> {
     'init',
     ...hosts.map(({ address }) => address),
     '--rocketmq',
+    '--broker-ranges',
+    LAB_RANGE,
     '--out',
     out,
   ]);

@@ -22,8 +22,13 @@ export function expectedAnswers(release: string): Answers {
   return answers;
 }
 
-/** What the last release's command lines ask differently today. It sent `unsafe` only in a second request, for older nodes' sake. */
+/** What the last release's command lines ask differently today. */
 export const CHANGED_REQUESTS: Readonly<Record<string, Asked>> = {
+  // Without --broker-ranges, the new tier would refuse every broker.
+  'init 10.1.0.5 10.2.0.5 10.3.0.5 --out FOLDER/tier --sentinel-port 26380 --rocketmq --plain-clients': {
+    exitCode: 2,
+  },
+  // That release sent `unsafe` only in a second request, for older nodes' sake.
   'server resync orders-a orders-a-2 --unsafe': {
     method: 'POST',
     path: '/v1/groups/orders-a/replicas/orders-a-2/release?cluster=default&unsafe=true',

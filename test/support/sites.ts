@@ -65,6 +65,8 @@ export type Sites = {
   close(): Promise<void>;
 };
 
+/** The addresses of all runs. */
+export const LAB_RANGE = '198.18.0.0/15';
 const MOST_RUNS = 250;
 /** 1 is the caller, 2 the router, the hosts follow. */
 const FIRST_HOST = 10;

@@ -15,6 +15,7 @@ import { ANSWER_TIMEOUT_MS, eventually } from './eventually.ts';
 import { LOOPBACK, type Machine } from './machine.ts';
 import { polluxEntry, runPollux, unbundledEntry } from './pollux-process.ts';
 import { freePort } from './ports.ts';
+import { LAB_RANGE } from './sites.ts';
 
 /**
  * A busy machine can leave a node without a processor for longer than the default election timeout, and another leader is
@@ -34,7 +35,7 @@ export type TierOptions = {
   /** `default`: the product's own consensus settings, for whoever measures times or tries faults. */
   readonly timing?: 'patient' | 'default';
   /** Merged over each node's configuration. */
-  readonly configuration?: Readonly<Record<string, unknown>>;
+  readonly configuration?: Readonly<Record<string, unknown>> & { readonly rocketmq?: object };
   /** Added to that of the test, for every node. */
   readonly environment?: Readonly<Record<string, string>>;
   readonly logLevel?: 'debug' | 'info' | 'warn' | 'error';
@@ -192,6 +193,9 @@ export async function stoppedTier(options: TierOptions = {}): Promise<Tier> {
       ...shared,
       ...(options.timing === 'default' ? {} : { consensus: PATIENT_CONSENSUS }),
       ...options.configuration,
+      ...(machine !== LOOPBACK && {
+        rocketmq: { brokerRanges: [LAB_RANGE], ...options.configuration?.rocketmq },
+      }),
     };
     mkdirSync(join(directory, name), { recursive: true, mode: 0o700 });
     writeFileSync(configFile, stringify(configuration));

@@ -8,6 +8,7 @@ import { shellWord } from '../../core/primitives/command-line.ts';
 import { messageOf } from '../../core/primitives/error-message.ts';
 import { NAME_PATTERN } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
+import { addressFilterOf } from '../../net/inbound/address-ranges.ts';
 import { usage } from '../connection.ts';
 import { foundingFile, type NodeEntry, openNodeFile } from '../node-file.ts';
 import { readCount } from '../option-values.ts';
@@ -33,6 +34,7 @@ type Options = {
   readonly out: string;
   readonly sentinelPort: number;
   readonly rocketmq?: true;
+  readonly brokerRanges?: readonly string[];
   readonly plainClients?: true;
 };
 
@@ -76,16 +78,35 @@ function entriesOf(hosts: readonly string[], options: Options): NodeEntry[] {
   return nodes;
 }
 
+function readRanges(text: string, earlier: readonly string[] = []): readonly string[] {
+  const ranges = [...new Set([...earlier, ...text.split(/[\s,]+/).filter((range) => range !== '')])];
+  const filter = addressFilterOf(ranges);
+  if (!filter.ok) throw new InvalidArgumentError(filter.refusal.message);
+  return ranges;
+}
+
+function checkBrokerRanges({ rocketmq, brokerRanges }: Options): void {
+  if (rocketmq && (brokerRanges ?? []).length === 0)
+    throw usage(
+      "--rocketmq needs the addresses of your brokers' hosts, because the nodes refuse any other host as a broker. Add them as in: --broker-ranges 10.1.7.0/24,10.2.7.0/24",
+    );
+  if (!rocketmq && brokerRanges !== undefined) throw usage('--broker-ranges needs --rocketmq');
+}
+
 const newSecret = (): string => `${randomBytes(LIMITS.madeTokenBytes).toString('base64url')}\n`;
 
 /** The folder must be new, because its secrets may be the only copy of those of a running tier. */
 async function writeFolders(
-  { out, plainClients, rocketmq }: Options,
+  { out, plainClients, rocketmq, brokerRanges = [] }: Options,
   nodes: readonly NodeEntry[],
 ): Promise<void> {
   const token = newSecret();
   const mqadminSecret = newSecret();
-  const terms = { tokenSha256: hash('sha256', token.trim()), plainClients: plainClients === true };
+  const terms = {
+    tokenSha256: hash('sha256', token.trim()),
+    plainClients: plainClients === true,
+    brokerRanges,
+  };
   const shared = {
     'peer-secret': newSecret(),
     'steering-secret': newSecret(),
@@ -190,11 +211,17 @@ export const init: Complete = (command, register) =>
       )
       .option('--rocketmq', `also listen for RocketMQ brokers and clients, on port ${PORTS.rocketmq}`)
       .option(
+        '--broker-ranges <ranges>',
+        "the addresses or ranges of the RocketMQ brokers' hosts and NAT gateways, separated by commas; required with --rocketmq",
+        readRanges,
+      )
+      .option(
         '--plain-clients',
         'let existing Sentinel and RocketMQ clients connect as they do now, without TLS or a login',
       ),
     async ({ paint }, { positionals, options }) => {
       const nodes = entriesOf(positionals, options);
+      checkBrokerRanges(options);
       await writeFolders(options, nodes);
       return done({ folder: resolve(options.out), nodes }, nextText(paint, options, nodes));
     },

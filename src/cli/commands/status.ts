@@ -249,11 +249,11 @@ function rocketmqFacts(paint: Paint, access: StatusAnswer['rocketmqAccess']): (r
       : 'changes only as rocketmq.signatures and operatorRanges allow';
   const brokers =
     access.brokerAddresses === 'open'
-      ? `${paint.warning('any address that registers as a broker')}; rocketmq.brokerRanges limits it`
-      : 'RocketMQ brokers only in rocketmq.brokerRanges';
+      ? `${paint.warning('none may join unsigned')}; list their addresses in rocketmq.brokerRanges`
+      : 'may join from rocketmq.brokerRanges';
   return [
     ['mqadmin', operators],
-    ['connects to', brokers],
+    ['new brokers', brokers],
   ];
 }
 

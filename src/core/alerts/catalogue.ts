@@ -880,6 +880,14 @@ export const ALERTS = {
     remedy: 'Change the setting that the alert names.',
     page: 'guides/rocketmq-security.md',
   },
+  brokerHostRefused: {
+    severity: 'warning',
+    subjects: ['node'],
+    meaning:
+      'In the last two minutes, the node or a RocketMQ master has refused a host that acted as a broker',
+    remedy: 'If the host that the alert names runs a broker of yours, add it to `rocketmq.brokerRanges`.',
+    page: 'guides/rocketmq-security.md',
+  },
   certificateExpires: {
     severity: 'warning',
     subjects: ['node'],

@@ -43,6 +43,7 @@ const SHARE_OF: Readonly<Record<FieldName, StateShare | null>> = {
   brokerSets: 'rocketmqBrokerBytes',
   registrations: 'rocketmqBrokerBytes',
   namedSets: 'rocketmqBrokerBytes',
+  inheritedHosts: 'rocketmqBrokerBytes',
   topicQueues: 'rocketmqTopicBytes',
   topicNears: 'rocketmqTopicBytes',
   declaredTopics: 'topicBytes',
@@ -125,6 +126,7 @@ const ADDING: ReadonlySet<CommandType> = new Set([
   'registration.putTopics',
   'brokerSet.applyId',
   'brokerSet.registerBroker',
+  'brokerSet.inheritHost',
   'restore.brokerSet',
 ]);
 

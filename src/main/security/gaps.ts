@@ -3,6 +3,7 @@ import { existsSync, readdirSync } from 'node:fs';
 import { resolve } from 'node:path';
 import type { SecurityGap } from '../../contract/status.ts';
 import { commandLine } from '../../core/primitives/command-line.ts';
+import { admitsEveryHost } from '../../core/state/rocketmq/inherited-hosts.ts';
 import type { MetadataState, TierMember } from '../../core/state/state.ts';
 import type { Configuration } from '../config.ts';
 import { siteKindOf } from '../settings.ts';
@@ -41,15 +42,13 @@ function loginHeadersGap({ loginProxy }: Configuration['access']): string | fals
 }
 
 export function configuredGaps(configuration: Configuration): SecurityGap[] {
-  const { tls, access, listen, sentinel, rocketmq, node } = configuration;
+  const { tls, access, listen, sentinel, node } = configuration;
   const plain = [
     ...(tls?.mode === 'permissive' ? ['peer'] : []),
     ...(['http', 'sentinel', 'rocketmq'] as const).filter(
       (listener) => listen[listener] !== undefined && tlsModeOf(configuration, listener) !== 'enforcing',
     ),
   ];
-  const { mode, caFile, clientCertificates = 'require' } = rocketmq?.listenerTls ?? {};
-  const needsCertificate = mode === 'enforcing' && caFile !== undefined && clientCertificates === 'require';
   return listed({
     noTls:
       tls === undefined &&
@@ -72,11 +71,6 @@ export function configuredGaps(configuration: Configuration): SecurityGap[] {
       listen.rocketmq !== undefined &&
       admitsAnyOperator(configuration) &&
       'Any RocketMQ client may delete routes and move masters: set rocketmq.signatures with requiredFor: [operators] (docs/guides/rocketmq-security.md)',
-    unsignedBrokers:
-      listen.rocketmq !== undefined &&
-      !needsCertificate &&
-      rocketmq?.signatures?.requiredFor.includes('brokers') !== true &&
-      'Anybody may register as a RocketMQ broker: list brokers in rocketmq.signatures.requiredFor (docs/guides/rocketmq-security.md)',
     defaultLoginHeaders: loginHeadersGap(access),
     recoveryToken:
       access.recoveryToken !== undefined &&
@@ -88,11 +82,16 @@ export function configuredGaps(configuration: Configuration): SecurityGap[] {
   });
 }
 
-export const stateGaps = ({ enforcesGrants, applications }: MetadataState): SecurityGap[] =>
+export const stateGaps = ({ listen, rocketmq }: Configuration, state: MetadataState): SecurityGap[] =>
   listed({
+    unsignedBrokers:
+      listen.rocketmq !== undefined &&
+      admitsEveryHost(state) &&
+      rocketmq?.signatures?.requiredFor.includes('brokers') !== true &&
+      `Anybody may register as a RocketMQ broker until the upgrade is finished: ${commandLine('tier upgrade finish', [])}`,
     openTopics:
-      !enforcesGrants &&
-      applications.size > 0 &&
+      !state.enforcesGrants &&
+      state.applications.size > 0 &&
       `Every application may use the topics of all others: ${commandLine('secure enforce-grants', [], { plan: true })}`,
   });
 

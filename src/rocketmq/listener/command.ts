@@ -7,6 +7,7 @@ import { LIMITS } from '../../core/primitives/limits.ts';
 import type { RequestCode } from '../wire/codes.ts';
 import type { RemotingCommand } from '../wire/remoting-command.ts';
 import type { RemotingAnswer } from './answer.ts';
+import { BrokerHosts } from './broker-hosts.ts';
 import { FailingMasters } from './failing-masters.ts';
 import { KnownBrokers } from './known-brokers.ts';
 import { LeftOutTopics } from './left-out-topics.ts';
@@ -19,7 +20,7 @@ import { ReadyAnswers } from './ready-answers.ts';
 export type Channel = {
   /** The connection's id, unique in the life of the process. */
   readonly id: number;
-  /** IP address of the other side. */
+  /** The IP address of the other side, as `canonicalHost` spells it. */
   readonly host: string;
   /** The site whose address range contains `host`; null if there is none. */
   readonly siteByAddress: SiteName | null;
@@ -146,6 +147,8 @@ export type RocketmqListenerView = {
   readonly timers: TimerPort;
   readonly idcOfAddress: RocketmqListenerPorts['idcOfAddress'];
   readonly knownBrokers: KnownBrokers;
+  readonly hosts: BrokerHosts;
+  readonly onRefusedHost: RocketmqListenerPorts['onRefusedHost'];
   readonly failingMasters: FailingMasters;
   readonly claims: MasterClaims;
   readonly gate: CurrentGate;
@@ -189,9 +192,12 @@ export type ListenerCommand = {
 
 export function createListenerView(
   options: RocketmqListenerOptions,
-  ports: Pick<RocketmqListenerPorts, 'nodeApi' | 'clock' | 'timers' | 'idcOfAddress' | 'brokers'>,
+  ports: Pick<
+    RocketmqListenerPorts,
+    'nodeApi' | 'clock' | 'timers' | 'idcOfAddress' | 'brokers' | 'onRefusedHost'
+  >,
 ): RocketmqListenerView {
-  const { nodeApi, clock, timers, idcOfAddress } = ports;
+  const { nodeApi, clock, timers, idcOfAddress, onRefusedHost } = ports;
   return {
     options,
     nodeApi,
@@ -199,6 +205,8 @@ export function createListenerView(
     timers,
     idcOfAddress,
     knownBrokers: new KnownBrokers(nodeApi, clock),
+    hosts: new BrokerHosts(ports),
+    onRefusedHost,
     failingMasters: new FailingMasters(ports),
     claims: new MasterClaims(ports),
     gate: new CurrentGate(nodeApi, clock, timers),

@@ -13,7 +13,9 @@ import { Entrance } from '../../net/inbound/entrance.ts';
 import { REQUEST, RESPONSE } from '../wire/codes.ts';
 import { IDLE_MS, RemotingConnection } from '../wire/connection.ts';
 import { REMOTING_LIMITS } from '../wire/limits.ts';
+import { Admission } from './admission.ts';
 import { failure, notSupported, type RemotingAnswer } from './answer.ts';
+import { canonicalHost } from './broker-hosts.ts';
 import {
   type Channel,
   createListenerView,
@@ -164,17 +166,17 @@ const BUSY = failure(
 );
 
 /** Runs a request. A large one counts towards the listener's memory budget until it is answered. */
-function dispatchWithinBudget(
-  call: RemotingCall,
+function withinBudget(
   bytes: number,
   { guard }: RocketmqListenerPorts,
+  run: () => NowOrLater<RemotingAnswer>,
 ): NowOrLater<RemotingAnswer> {
-  if (bytes <= SMALL_REQUEST_BYTES) return dispatch(call);
+  if (bytes <= SMALL_REQUEST_BYTES) return run();
   const release = guard.budget.reserve(bytes);
   if (release === null) return BUSY;
   let answer: NowOrLater<RemotingAnswer> | undefined;
   try {
-    answer = dispatch(call);
+    answer = run();
     return answer;
   } finally {
     if (answer instanceof Promise) answer.then(release, release);
@@ -185,15 +187,18 @@ function dispatchWithinBudget(
 /** The fields by which operators' requests name what they change. */
 const TARGET_FIELDS = ['clusterName', 'brokerName', 'topic', 'namespace', 'key'];
 
+/** Runs a request. An operator's is audited, and any other has to come from the broker that it names. */
 function dispatchAudited(
   call: RemotingCall,
   bytes: number,
+  admission: Admission,
   ports: RocketmqListenerPorts,
 ): NowOrLater<RemotingAnswer> {
   const { listener, channel, request } = call;
   const operation = COMMANDS.get(request.code)?.operatorAction?.(call) ?? null;
-  const answer = dispatchWithinBudget(call, bytes, ports);
-  if (operation === null) return answer;
+  if (operation === null)
+    return withinBudget(bytes, ports, () => admission.admit(call, () => dispatch(call)));
+  const answer = withinBudget(bytes, ports, () => dispatch(call));
   const { signatures } = listener.options;
   const account = checkSignature(signatures, 'operate', request);
   const who = account.ok ? account.value : null;
@@ -238,6 +243,7 @@ export function createRocketmqListener(
 ): RocketmqListener {
   assertLargestFrameFits();
   const listener = createListenerView(options, ports);
+  const admission = new Admission(listener, ports);
   const addressOf = ({ remoteAddress = '', remotePort }: Socket): string => joined(remoteAddress, remotePort);
   let channels = 0;
   const entrance = new Entrance({
@@ -245,7 +251,7 @@ export function createRocketmqListener(
     guard: ports.guard,
     serve: (stream, account) => {
       channels += 1;
-      return serve({ listener, ports }, stream, account, channels);
+      return serve({ listener, admission, ports }, stream, account, channels);
     },
     admitsPlain: (socket, firstByte) => {
       const stranger = foreignProtocolOf(firstByte);
@@ -272,20 +278,26 @@ export function createRocketmqListener(
   };
 }
 
+type Served = {
+  readonly listener: RocketmqListenerView;
+  readonly admission: Admission;
+  readonly ports: RocketmqListenerPorts;
+};
+
 function serve(
-  { listener, ports }: { readonly listener: RocketmqListenerView; readonly ports: RocketmqListenerPorts },
+  { listener, admission, ports }: Served,
   socket: Socket,
   account: Account,
   id: number,
 ): RemotingConnection {
-  const host = socket.remoteAddress ?? '';
+  const host = canonicalHost(socket.remoteAddress ?? '') ?? '';
   const address = joined(host, socket.remotePort);
   const isOperator = ports.isOperator(host);
   const connection: RemotingConnection = new RemotingConnection(socket, CONNECTION_BOUNDS, {
     onRequest: (request, keptBytes) => {
       account.requested();
       const call = { listener, channel, request };
-      return refusalOf(call, isOperator, ports) ?? dispatchAudited(call, keptBytes, ports);
+      return refusalOf(call, isOperator, ports) ?? dispatchAudited(call, keptBytes, admission, ports);
     },
     onTraffic: account.measure,
     onSlowReader: () => account.cut('slowReader'),
@@ -293,7 +305,9 @@ function serve(
       ports.onLongRequest(frameBytes);
       // A signature covers the whole body.
       if (listener.options.signatures?.requiredFor.has('register') === true) return false;
-      const passesOver = COMMANDS.get(request.code)?.passesOver?.({ listener, channel, request }) === true;
+      const begun = { listener, channel, request };
+      const passesOver =
+        admission.needsNoSignature(begun) && COMMANDS.get(request.code)?.passesOver?.(begun) === true;
       if (passesOver) ports.onPassedOver();
       return passesOver;
     },

@@ -95,6 +95,10 @@ export type RocketmqListenerPorts = {
   readonly guard: ListenerGuard;
   /** Who may send operators' requests. */
   readonly isOperator: AddressFilter;
+  /** The hosts from which a new broker may join without a signature. */
+  readonly mayJoin: AddressFilter;
+  /** Called when this node or a master has refused a host as a broker. `why` is a clause with the next step. */
+  readonly onRefusedHost: (host: string, why: string) => void;
   /** Probes a master whose id another broker claims. Without it, no master counts as living. */
   readonly brokers?: Pick<RocketmqPort, 'ask'> | undefined;
   /** IDC of an IP address by the node's table of ranges; null where none fits. */

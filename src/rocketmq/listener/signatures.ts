@@ -33,6 +33,16 @@ function isSignedWith({ fields, body }: RemotingCommand, secretKey: string): boo
   return fits(fields) || fits(new Map([...fields].filter(([name]) => !ZONE_FIELDS.includes(name))));
 }
 
+/** Whether an account that may register brokers has signed the request, also if brokers need no signature. */
+export function isSignedAsBroker(
+  settings: SignatureSettings | null | undefined,
+  request: RemotingCommand,
+): boolean {
+  const account = settings?.accounts.get(request.fields.get(ACCESS_KEY_FIELD) ?? '');
+  if (account === undefined) return false;
+  return hasPermission(account.role, 'register') && isSignedWith(request, account.secretKey);
+}
+
 /** Returns the access key of the request's account, or null if the request needs none. */
 export function checkSignature(
   settings: SignatureSettings | null | undefined,

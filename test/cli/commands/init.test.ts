@@ -16,6 +16,7 @@ import { signed } from '../../../src/rocketmq/client/broker-access.ts';
 import { REQUEST, RESPONSE } from '../../../src/rocketmq/wire/codes.ts';
 import { openListener } from '../../rocketmq/listener/open-listener.ts';
 import { BrokerCaller } from '../../support/broker-caller.ts';
+import { remotingClient } from '../../support/remoting-client.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'pollux-init-'));
 after(() => rmSync(directory, { recursive: true }));
@@ -34,8 +35,10 @@ async function init(
   return { code: await runCli(['init', ...hosts, '--out', join(directory, folder)], io), text };
 }
 
+const ROCKETMQ = ['--rocketmq', '--broker-ranges', '10.1.0.9'];
+
 test('each host gets a valid configuration, and the same secrets that only their owner can read', async () => {
-  assert.equal((await init('tier', 'east=10.1.0.5', 'b.example.com', '2001:db8::5', '--rocketmq')).code, 0);
+  assert.equal((await init('tier', 'east=10.1.0.5', 'b.example.com', '2001:db8::5', ...ROCKETMQ)).code, 0);
   const folders = ['pollux-a', 'pollux-b', 'pollux-w'].map((name) => join(directory, 'tier', name));
   const configurations = folders.map((folder) => readConfiguration(join(folder, 'site.yaml')));
   assert.deepEqual(
@@ -87,7 +90,7 @@ const OPERATORS_REQUESTS = [
   REQUEST.cleanBrokerData,
 ];
 
-for (const options of [['--rocketmq'], ['--rocketmq', '--plain-clients']])
+for (const options of [ROCKETMQ, [...ROCKETMQ, '--plain-clients']])
   test(`after init ${options.join(' ')}, operators' requests need the account in tools.yml, and brokers and clients need none`, async (t) => {
     const folder = options.join('');
     assert.match((await init(folder, 'a', 'b', 'c', ...options)).text, /cp \S+tools\.yml/);
@@ -95,10 +98,11 @@ for (const options of [['--rocketmq'], ['--rocketmq', '--plain-clients']])
     const signatures = signatureSettingsOf(configuration, (source, what) =>
       secretOf(configuration, source, what),
     );
-    const { client, node } = await openListener(t, { signatures });
+    const { client, node, port } = await openListener(t, { signatures });
     node.answer = () => assert.fail('a refused request reached the leader');
     const broker = await client();
-    const caller = await client();
+    const caller = await remotingClient({ port, from: '127.0.0.2' });
+    t.after(() => caller.close());
     const place = { cluster: 'C', name: 'set-a', address: '10.1.0.9:10911' };
     assert.equal(
       (await new BrokerCaller(broker, place).register({ topics: ['orders', 'bills'] })).code,
@@ -126,7 +130,7 @@ for (const options of [['--rocketmq'], ['--rocketmq', '--plain-clients']])
       assert.equal(statSync(file).mode & 0o777, 0o600);
   });
 
-for (const options of [['--rocketmq'], []])
+for (const options of [ROCKETMQ, []])
   test(`a node that joins with a RocketMQ listener and a file of ${['init', ...options].join(' ')} admits no unknown operator`, async () => {
     const folder = `joining${options.join('')}`;
     await init(folder, 'a', 'b', 'c', ...options);
@@ -142,12 +146,30 @@ for (const options of [['--rocketmq'], []])
     changeForJoining(file, self, [self]);
     saveNodeFile(file);
     const gaps = () => configuredGaps(readConfiguration(config)).map(({ name }) => name);
-    assert.deepEqual(gaps(), ['unsignedBrokers']);
+    assert.deepEqual(gaps(), []);
     // Files of earlier releases have no such section.
     file.document.delete('rocketmq');
     saveNodeFile(file);
-    assert.deepEqual(gaps(), ['unsignedOperators', 'unsignedBrokers']);
+    assert.deepEqual(gaps(), ['unsignedOperators']);
   });
+
+test("--rocketmq asks for the brokers' ranges, and every node gets them", async () => {
+  for (const [options, message] of [
+    [['--rocketmq'], /--broker-ranges 10/],
+    [['--rocketmq', '--broker-ranges', ''], /--broker-ranges 10/],
+    [['--rocketmq', '--broker-ranges', 'broker-a.example.com'], /broker-a\.example\.com/],
+    [['--broker-ranges', '10.1.0.0/16'], /needs --rocketmq/],
+  ] as const) {
+    const { code, text } = await init('ranges', 'a', 'b', 'c', ...options);
+    assert.equal(code, 2);
+    assert.match(text, message);
+  }
+  await init('ranges', 'a', 'b', 'c', ...ROCKETMQ, '--broker-ranges', '10.2.7.0/24, fd00::/64');
+  for (const node of ['a', 'b', 'w']) {
+    const { rocketmq } = readConfiguration(join(directory, `ranges/pollux-${node}/site.yaml`));
+    assert.deepEqual(rocketmq?.brokerRanges, ['10.1.0.9', '10.2.7.0/24', 'fd00::/64']);
+  }
+});
 
 test('the names of pods get the steps for Kubernetes instead of those for systemd', async () => {
   const { text } = await init('pods', ...['a', 'b', 'w'].map((site) => `pollux-${site}-0.pollux.pollux.svc`));

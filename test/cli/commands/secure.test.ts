@@ -71,11 +71,11 @@ test('a certificate is valid for as long as --valid-for says', async () => {
 
 test('each step closes its gap, an exception stays a gap, and the comments of the file are kept', async () => {
   for (const [line, left] of [
-    ['enforce-tls --except sentinel', 'plainText openReads unprovenSessions unsignedBrokers'],
-    ['enforce-tls', 'openReads unprovenSessions unsignedBrokers'],
-    ['require-tokens --except sentinel', 'openSentinel unprovenSessions unsignedBrokers'],
-    ['require-tokens', 'unprovenSessions unsignedBrokers'],
-    ['require-session-secrets', 'unsignedBrokers'],
+    ['enforce-tls --except sentinel', 'plainText openReads unprovenSessions'],
+    ['enforce-tls', 'openReads unprovenSessions'],
+    ['require-tokens --except sentinel', 'openSentinel unprovenSessions'],
+    ['require-tokens', 'unprovenSessions'],
+    ['require-session-secrets', ''],
   ] as const) {
     assert.equal((await secure(...line.split(' '), '--config', config)).code, 0, line);
     assert.equal(gaps(), left, line);

@@ -171,6 +171,12 @@ export const everyBrokerSetCommand: {
     dataVersion: version(2),
     complete: true,
   },
+  'brokerSet.inheritHost': {
+    type: 'brokerSet.inheritHost',
+    name: BROKER_A,
+    address: addressOf(1),
+    host: '10.9.0.1',
+  },
   'registration.remove': { type: 'registration.remove', name: BROKER_A, address: addressOf(1) },
   'registration.dropTopics': {
     type: 'registration.dropTopics',

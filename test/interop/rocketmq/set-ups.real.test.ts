@@ -2,6 +2,7 @@
 import { long } from '../../support/long.ts';
 import { named } from '../../support/named.ts';
 import { testRows } from './row-tests.ts';
+import { BROKER_HOST_ROWS } from './rows/broker-hosts.ts';
 import { CONTROLLER_ROWS } from './rows/controller.ts';
 import { DISASTER_ROW } from './rows/disaster.ts';
 import { EPOCH_ROWS } from './rows/epochs.ts';
@@ -30,6 +31,7 @@ const rows = [
   PROBED_GAPS_ROW,
   ...SECURED_ROWS,
   NEW_TIER_ROW,
+  ...BROKER_HOST_ROWS,
   RESTARTS_ROW,
   ...ROUTE_ROWS,
   ...GRPC_PROXY_ROWS,

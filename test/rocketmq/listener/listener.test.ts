@@ -280,7 +280,13 @@ describe('dispatch', () => {
       request.type === 'brokerSet' ? refused('unprovable', 'nobody is asked') : submit(request);
     const listener = createListenerView(
       { self: nodeName('node-a'), advertised: null, peers: [], version: '0.0.0' },
-      { nodeApi: node, clock: systemClock, timers: systemTimers, idcOfAddress: () => siteName('idc-b') },
+      {
+        nodeApi: node,
+        clock: systemClock,
+        timers: systemTimers,
+        idcOfAddress: () => siteName('idc-b'),
+        onRefusedHost: () => undefined,
+      },
     );
     const channel = {
       id: 1,

@@ -70,6 +70,8 @@ export async function openListener(
       idcOfAddress,
       guard,
       isOperator: () => true,
+      mayJoin: () => true,
+      onRefusedHost: () => undefined,
       onBug: (error) => bugs.push(error),
       onTurnedAway: (_address, reason) => turnedAway.push(reason),
       onLongRequest: () => undefined,

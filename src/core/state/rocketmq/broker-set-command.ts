@@ -5,6 +5,7 @@ import { BROKER_COMMANDS } from './brokers.ts';
 import { DECLARED_TOPIC_COMMANDS } from './declared-topics.ts';
 import { FLOOR_COMMANDS } from './floors.ts';
 import { FORK_COMMANDS } from './forks.ts';
+import { INHERITED_HOST_COMMANDS } from './inherited-hosts.ts';
 import { MASTER_COMMANDS } from './masters.ts';
 import { NAMING_COMMANDS } from './names.ts';
 import { ROCKETMQ_QUEUE_CHANGE_COMMANDS } from './queue-changes.ts';
@@ -14,6 +15,7 @@ export const BROKER_SET_COMMANDS = [
   ...REGISTRATION_COMMANDS,
   ...NAMING_COMMANDS,
   ...BROKER_COMMANDS,
+  ...INHERITED_HOST_COMMANDS,
   ...MASTER_COMMANDS,
   ...FORK_COMMANDS,
   ...FLOOR_COMMANDS,

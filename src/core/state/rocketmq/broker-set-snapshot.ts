@@ -10,6 +10,7 @@ import { type Steps, VALUE_WORK_BYTES } from '../../primitives/steps.ts';
 import type { JsonCursor } from '../json-cursor.ts';
 import {
   changedMembers,
+  fromLevel,
   growthOfPairs,
   inNumberOrder,
   type JsonPieces,
@@ -30,6 +31,7 @@ import {
   brokerSetRecordSchema,
   brokerSetSchema,
   declaredTopicSchema,
+  inheritedHostSchema,
   kindKey,
   namedSetSchema,
   registrationSchema,
@@ -141,6 +143,8 @@ export const BROKER_SET_FIELDS = {
     written: (set) => ({ ...set, addresses: inNumberOrder(set.addresses) }),
     reservedBytes: LIMITS.registrationReservedBytes,
   }),
+  /** For each broker set, the hosts that stay admitted since the upgrade from 0.6.0. */
+  inheritedHosts: fromLevel(12, pairs(groupNameSchema, z.array(inheritedHostSchema))),
   /** For each topic, its queues on each broker set, sorted by set name. */
   topicQueues,
   staticTopics: nestedPairs(z.string(), list(staticQueuesSchema)),

@@ -354,6 +354,12 @@ export const namedSetSchema = z.strictObject({
 });
 export type NamedSet = Replicated<typeof namedSetSchema>;
 
+/** An IP address from which the broker with that `address` connects; see `inherited-hosts.ts`. */
+export const inheritedHostSchema = z.strictObject({
+  address: brokerAddressSchema,
+  host: brokerAddressSchema,
+});
+
 // Topics of registered sets.
 
 const queueNumbers = {

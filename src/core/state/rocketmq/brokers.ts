@@ -33,6 +33,7 @@ import {
   registerCheckCodeSchema,
   siteOrNoneSchema,
 } from './broker-set-state.ts';
+import { forgetInheritedHosts } from './inherited-hosts.ts';
 import { moveMasterId } from './registration-rules.ts';
 
 /**
@@ -141,6 +142,8 @@ function brokerSetClean(store: MutableMetadata, command: BrokerSetClean): Result
     return refused('masterReigns', why, { field: 'brokerIds' });
   }
   const brokers = new Map([...set.brokers].filter(([id]) => !cleaned.has(id)));
+  const addresses = [...cleaned].flatMap((id) => set.brokers.get(id)?.address ?? []);
+  forgetInheritedHosts(store, set.name, addresses);
   if (brokers.size === 0) removeBrokerSet(store, set);
   else changeBrokerSet(store, without(set, brokers));
   addChange(store, {

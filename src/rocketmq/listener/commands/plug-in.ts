@@ -9,6 +9,7 @@ import { REQUEST, RESPONSE } from '../../wire/codes.ts';
 import { encodeSyncStateSet, faultIn } from '../../wire/messages/broker.ts';
 import { failure, success } from '../answer.ts';
 import { propose, whileCurrent } from '../asking.ts';
+import { type BrokerAt, canonicalHost } from '../broker-hosts.ts';
 import type { ListenerCommand, RemotingCall } from '../command.ts';
 import { flagIn, textIn, wholeIn } from '../names.ts';
 
@@ -49,7 +50,7 @@ export function notePlugIn(call: RemotingCall, { name }: BrokerSet, broker: Brok
 
 /**
  * What a master cannot see on a replication connection. A slave with the plug-in must not join before its copy has been
- * compared, and a request in a slave's name counts only if it comes from that slave's host.
+ * compared. The jar of 0.6.0 checks a request in a slave's name against `brokerHosts`.
  */
 function slaveFactsOf(set: BrokerSet): { readonly brokersWithPlugIn: string; readonly brokerHosts: string } {
   const brokers = [...set.brokers.values()].filter(({ address }) => address !== '');
@@ -59,6 +60,40 @@ function slaveFactsOf(set: BrokerSet): { readonly brokersWithPlugIn: string; rea
   };
 }
 
+const atController = ({ name }: BrokerSet, { address }: Broker): BrokerAt => ({
+  name,
+  address,
+  service: 'controller',
+});
+
+/** What a master admits at its replication port: lists such as `2=10.1.0.7,2=10.9.0.1,3=10.2.0.7`. */
+function admittedSlavesOf(
+  { listener: { hosts } }: RemotingCall,
+  set: BrokerSet,
+): { readonly admittedHosts: string; readonly keyDigests: string } {
+  const listOf = (valuesOf: (broker: BrokerAt) => readonly string[]): string =>
+    [...set.brokers.values()]
+      .flatMap((broker) => valuesOf(atController(set, broker)).map((value) => `${broker.id}=${value}`))
+      .join(',');
+  return {
+    admittedHosts: listOf((broker) => hosts.hostsOf(broker)),
+    keyDigests: listOf((broker) => [hosts.keyDigestOf(broker) ?? []].flat()),
+  };
+}
+
+const REPORTED_HOSTS = 8;
+
+/** Records what a plug-in's poll says: the digest of its key, and the hosts that it has refused at its replication port. */
+function notePoll({ listener, request: { fields } }: RemotingCall, set: BrokerSet, broker: Broker): void {
+  const keyDigest = textIn(fields, 'keyDigest');
+  if (/^[\da-f]{64}$/.test(keyDigest)) listener.hosts.noteKeyDigest(atController(set, broker), keyDigest);
+  const why = `it connected to the replication port of ${broker.address}, but is no slave of ${set.name}. If it is a slave's NAT gateway, give that slave this release's plug-in`;
+  for (const text of textIn(fields, 'refusedHosts').split(',', REPORTED_HOSTS)) {
+    const host = canonicalHost(text);
+    if (host !== null) listener.onRefusedHost(host, why);
+  }
+}
+
 /**
  * 29003, once a second from each plug-in to every node: the committed sync state set, the master's replication address,
  * the members that the policy requires, and whether the epoch is unclean. Unlike the answer to a registration, it names
@@ -66,8 +101,9 @@ function slaveFactsOf(set: BrokerSet): { readonly brokersWithPlugIn: string; rea
  */
 export const getReplicationState: ListenerCommand = {
   code: REQUEST.getReplicationState,
-  run: whileCurrent(({ listener, request: { fields } }) => {
-    const state = listener.nodeApi.state();
+  run: whileCurrent((call) => {
+    const { fields } = call.request;
+    const state = call.listener.nodeApi.state();
     const set = state.brokerSets.get(groupName(textIn(fields, 'brokerName')));
     const broker = set?.brokers.get(wholeIn(fields, 'brokerId') ?? 0);
     if (set === undefined || broker === undefined)
@@ -75,6 +111,7 @@ export const getReplicationState: ListenerCommand = {
         RESPONSE.controllerBrokerMetadataNotExist,
         'no broker with that brokerName and brokerId is known',
       );
+    notePoll(call, set, broker);
     const isSlave = set.master !== null && set.master !== broker.id;
     const master = isSlave ? masterAddressesOf(state, set.name, broker.address) : null;
     const answer = {
@@ -83,6 +120,7 @@ export const getReplicationState: ListenerCommand = {
       haServerAddr: master?.haAddress ?? null,
       requiredMembers: requiredMembersOf(set, broker).join(','),
       ...slaveFactsOf(set),
+      ...admittedSlavesOf(call, set),
       ...(set.uncleanEpoch !== undefined && { uncleanEpoch: true }),
     };
     return success(answer, encodeSyncStateSet(set));

@@ -3,7 +3,6 @@
  * broker still has comes back with its next registration.
  */
 
-import { splitAddress } from '../../../core/primitives/address.ts';
 import { clusterName, groupName } from '../../../core/primitives/identifiers.ts';
 import { checkMayCreate } from '../../../core/state/applications/ownership.ts';
 import { isSystemTopic, requireRocketmqTopic } from '../../../core/state/rocketmq/topic-queries.ts';
@@ -37,9 +36,8 @@ export const deleteTopic: ListenerCommand = {
  */
 function isFromBroker({ listener, channel }: RemotingCall): boolean {
   if (listener.knownBrokers.isOfBroker(channel.id)) return true;
-  const host = channel.host.replace(/^::ffff:/, '');
-  return [...listener.nodeApi.state().registrations.keys()].some(
-    (address) => splitAddress(address).host === host,
+  return [...listener.nodeApi.state().registrations.values()].some(({ name, address }) =>
+    listener.hosts.hostsOf({ name, address, service: 'nameServer' }).includes(channel.host),
   );
 }
 

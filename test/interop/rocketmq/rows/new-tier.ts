@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { parse } from 'yaml';
 import { eventually } from '../../../support/eventually.ts';
 import { polluxEntry } from '../../../support/pollux-process.ts';
+import { LAB_RANGE } from '../../../support/sites.ts';
 import { Agent } from '../agent.ts';
 import { CLIENT_IDC, CLUSTER, type GroundPlan, type RocketmqGround } from '../ground.ts';
 import { VERSIONS } from '../jars.ts';
@@ -19,10 +20,19 @@ const RELEASES = [VERSIONS.newest, VERSIONS.naming] as const;
  * The nodes take their section `rocketmq` and their certificate from the output of `pollux init`. The hosts given to
  * that command are only placeholders.
  */
-function newTierGround(directory: string): GroundPlan {
+export function newTierGround(directory: string): GroundPlan {
   const out = join(directory, 'tier');
   const hosts = ['127.0.0.1', '127.0.0.2', '127.0.0.3'];
-  execFileSync(process.execPath, [polluxEntry, 'init', ...hosts, '--rocketmq', '--out', out]);
+  execFileSync(process.execPath, [
+    polluxEntry,
+    'init',
+    ...hosts,
+    '--rocketmq',
+    '--broker-ranges',
+    LAB_RANGE,
+    '--out',
+    out,
+  ]);
   const inFolder = (file: string): string => join(out, 'pollux-a', file);
   const text = readFileSync(inFolder('site.yaml'), 'utf8');
   const { rocketmq, tls } = parse(text.replaceAll(/(?<=[fF]ile: )[\w.-]+/g, inFolder));

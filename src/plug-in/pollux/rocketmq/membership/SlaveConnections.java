@@ -14,12 +14,11 @@ import pollux.rocketmq.membership.Membership.Fitness;
 
 /** A master's replication connections, and what the nodes have said about its slaves. */
 public final class SlaveConnections {
+  public final SlaveHosts hosts = new SlaveHosts();
   /** Oldest first. Unlike RocketMQ's list, this one can be read without a lock. */
   private final List<SlaveConnection> connections = new CopyOnWriteArrayList<>();
   /** The brokers whose heartbeats show the plug-in, of any release. */
   private volatile Set<Long> brokersWithPlugIn = Collections.emptySet();
-  /** The hosts under which the brokers have registered, by id. */
-  private volatile Map<Long, String> registeredHosts = Collections.emptyMap();
   private volatile boolean knowsBrokers;
   /** The end of the master's log when each slave's last connection closed. It has only ids of {@link #brokersWithPlugIn}. */
   private final Map<Long, Long> logEndsAtClose = new ConcurrentHashMap<>();
@@ -37,9 +36,8 @@ public final class SlaveConnections {
     connections.clear();
   }
 
-  public void learn(Set<Long> withPlugIn, Map<Long, String> hosts) {
+  public void learn(Set<Long> withPlugIn) {
     brokersWithPlugIn = withPlugIn;
-    registeredHosts = hosts;
     logEndsAtClose.keySet().retainAll(withPlugIn);
     knowsBrokers = true;
   }
@@ -105,13 +103,15 @@ public final class SlaveConnections {
   }
 
   /**
-   * Whether a request that names this slave comes from the slave's host. The broker's ACL lets every client send such a
-   * request. A broker with a second network replicates from another address than the one that it has registered.
+   * Whether a request that names this slave comes from the slave's host. The broker's ACL lets every client send such a request.
+   *
+   * @param key null unless the slave has sent its {@link SlaveKey}
    */
-  public boolean isFromSlave(ChannelHandlerContext request, long slaveId) {
+  public boolean isFromSlave(ChannelHandlerContext request, long slaveId, String key) {
     if (slaveId < 0) return false;
     InetAddress host = ((InetSocketAddress) request.channel().remoteAddress()).getAddress();
+    if (key != null) hosts.prove(slaveId, host, key);
     SlaveConnection connection = newestOf(slaveId);
-    return (connection != null && connection.host.equals(host)) || host.getHostAddress().equals(registeredHosts.get(slaveId));
+    return (connection != null && connection.host.equals(host)) || hosts.isHostOf(slaveId, host);
   }
 }

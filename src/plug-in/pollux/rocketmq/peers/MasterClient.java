@@ -4,6 +4,7 @@ import org.apache.rocketmq.broker.BrokerController;
 import org.apache.rocketmq.remoting.protocol.RemotingCommand;
 import org.apache.rocketmq.remoting.protocol.RequestCode;
 import org.apache.rocketmq.remoting.protocol.ResponseCode;
+import pollux.rocketmq.membership.SlaveKey;
 
 /**
  * Sends a slave's requests to the plug-in of its master. Each is RocketMQ's own request for all consumer offsets with
@@ -25,6 +26,7 @@ public final class MasterClient {
   public RemotingCommand newRequest() {
     RemotingCommand request = RemotingCommand.createRequestCommand(RequestCode.GET_ALL_CONSUMER_OFFSET, null);
     request.addExtField(SLAVE_ID, String.valueOf(slaveId));
+    request.addExtField(SlaveKey.FIELD, SlaveKey.OWN);
     return request;
   }
 

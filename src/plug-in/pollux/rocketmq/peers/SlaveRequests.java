@@ -9,6 +9,7 @@ import java.util.concurrent.TimeUnit;
 import org.apache.rocketmq.common.ThreadFactoryImpl;
 import org.apache.rocketmq.remoting.protocol.RemotingCommand;
 import pollux.rocketmq.membership.SlaveConnections;
+import pollux.rocketmq.membership.SlaveKey;
 import pollux.rocketmq.requests.HeldAnswer;
 import pollux.rocketmq.requests.Processors;
 import pollux.rocketmq.support.BrokerLog;
@@ -34,7 +35,7 @@ public final class SlaveRequests {
   /** Returns a refusal, or null if {@code server} answers later. A slave has given up a request when it sends the next one. */
   public RemotingCommand take(ChannelHandlerContext connection, RemotingCommand request, Server server) {
     long slaveId = Processors.numberOf(request, MasterClient.SLAVE_ID);
-    if (!slaves.isFromSlave(connection, slaveId)) {
+    if (!slaves.isFromSlave(connection, slaveId, Processors.fieldOf(request, SlaveKey.FIELD))) {
       return HeldAnswer.refusal("Broker " + slaveId + " neither replicates from this request's host, nor has it registered that host.");
     }
     HeldAnswer held = new HeldAnswer(connection, request);

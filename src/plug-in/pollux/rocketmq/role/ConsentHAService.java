@@ -1,6 +1,7 @@
 package pollux.rocketmq.role;
 
 import java.io.IOException;
+import java.net.InetAddress;
 import java.nio.channels.SocketChannel;
 import java.util.Collections;
 import java.util.Set;
@@ -16,6 +17,7 @@ import pollux.rocketmq.comparison.OwnFault;
 import pollux.rocketmq.membership.MasterEpoch;
 import pollux.rocketmq.membership.SlaveConnection;
 import pollux.rocketmq.membership.SlaveConnections;
+import pollux.rocketmq.membership.SlaveHosts;
 import pollux.rocketmq.metadata.UncopiedTopics;
 import pollux.rocketmq.peers.MasterClient;
 import pollux.rocketmq.progress.ServiceProgress;
@@ -26,6 +28,7 @@ import pollux.rocketmq.sends.WriteGate;
 import pollux.rocketmq.store.BrokerStore;
 import pollux.rocketmq.store.WriteCheck;
 import pollux.rocketmq.support.BrokerLog;
+import pollux.rocketmq.support.Clock;
 import pollux.rocketmq.support.OwnMethod;
 import pollux.rocketmq.timers.Timers;
 import pollux.rocketmq.transfer.CompleteEpochFile;
@@ -274,7 +277,12 @@ public final class ConsentHAService extends AutoSwitchHAService implements Role 
     @Override
     protected HAConnection createConnection(SocketChannel socket) throws IOException {
       if (epoch == null) throw new IOException("pollux: a slave has to try again, because this broker is not the master.");
-      return new SlaveConnection(ConsentHAService.this, socket, epochFile);
+      InetAddress host = socket.socket().getInetAddress();
+      if (!slaves.hosts.admits(SlaveHosts.ANY_SLAVE, host)) {
+        slaves.hosts.noteRefusal(SlaveHosts.ANY_SLAVE, host, Clock.monotonicMs());
+        throw new IOException("pollux: " + host + " may not replicate, because no node has named it as a host of this broker set.");
+      }
+      return new SlaveConnection(ConsentHAService.this, socket, epochFile, slaves.hosts);
     }
   }
 

@@ -1,12 +1,10 @@
 package pollux.rocketmq.role;
 
+import java.net.UnknownHostException;
 import java.util.ArrayList;
 import java.util.Collections;
-import java.util.HashMap;
-import java.util.HashSet;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -25,6 +23,8 @@ import org.apache.rocketmq.remoting.protocol.body.SyncStateSet;
 import org.apache.rocketmq.remoting.protocol.header.controller.AlterSyncStateSetRequestHeader;
 import pollux.rocketmq.membership.MasterEpoch;
 import pollux.rocketmq.membership.Membership;
+import pollux.rocketmq.membership.SlaveHosts;
+import pollux.rocketmq.membership.SlaveKey;
 import pollux.rocketmq.support.BrokerLog;
 import pollux.rocketmq.support.Clock;
 
@@ -129,13 +129,16 @@ public final class ControllerLink {
       RemotingCommand request = RemotingCommand.createRequestCommand(GET_REPLICATION_STATE, null);
       request.addExtField("brokerName", broker.getBrokerConfig().getBrokerName());
       request.addExtField("brokerId", String.valueOf(replication.getLocalBrokerId()));
+      request.addExtField("keyDigest", SlaveKey.digestOf(SlaveKey.OWN));
+      request.addExtField("refusedHosts", String.join(",", replication.slaves.hosts.refusedHosts(Clock.monotonicMs())));
       RemotingCommand answer = client.invokeSync(node.address, request, REQUEST_TIMEOUT_MS);
       if (answer.getCode() == ResponseCode.SUCCESS) {
-        adopt(answer);
+        adopt(node, answer);
       } else if (answer.getCode() == ResponseCode.REQUEST_CODE_NOT_SUPPORTED) {
         // Stock controllers name no policy, but they do take proposals.
         if (!replication.knowsPolicy()) replication.requireOneOf(Collections.emptySet());
-        if (!replication.slaves.knowsBrokers()) replication.slaves.learn(Collections.emptySet(), Collections.emptyMap());
+        if (!replication.slaves.knowsBrokers()) replication.slaves.learn(Collections.emptySet());
+        replication.slaves.hosts.learn(node.address, SlaveHosts.Answer.OF_STOCK, nodes.keySet());
         MasterEpoch epoch = replication.masterEpoch();
         if (epoch != null) epoch.cleanlinessKnown.complete(null);
       } else {
@@ -155,10 +158,11 @@ public final class ControllerLink {
     node.answers = false;
   }
 
-  private void adopt(RemotingCommand answer) {
+  private void adopt(Node node, RemotingCommand answer) throws UnknownHostException {
     Map<String, String> fields = answer.getExtFields();
-    replication.requireOneOf(idsIn(fields.get("requiredMembers")));
-    replication.slaves.learn(idsIn(fields.get("brokersWithPlugIn")), hostsIn(fields.get("brokerHosts")));
+    replication.requireOneOf(AnswerLists.idsIn(fields.get("requiredMembers")));
+    replication.slaves.learn(AnswerLists.idsIn(fields.get("brokersWithPlugIn")));
+    replication.slaves.hosts.learn(node.address, AnswerLists.slaveHostsIn(fields), nodes.keySet());
     int masterEpoch = Integer.parseInt(fields.get("masterEpoch"));
     replication.masterAddress.answered(masterEpoch, fields.get("haServerAddr"));
     MasterEpoch epoch = replication.masterEpoch();
@@ -166,27 +170,6 @@ public final class ControllerLink {
     if (epoch == null || epoch.number != masterEpoch || !namesThisBroker) return;
     epoch.commit(setIn(answer));
     epoch.setUnclean(Boolean.parseBoolean(fields.get("uncleanEpoch")));
-  }
-
-  /** Reads a list such as {@code 2,3}. */
-  private static Set<Long> idsIn(String list) {
-    Set<Long> ids = new HashSet<>();
-    for (String id : itemsOf(list)) ids.add(Long.valueOf(id));
-    return ids;
-  }
-
-  /** Reads a list such as {@code 2=10.1.0.7,3=10.2.0.7}. */
-  private static Map<Long, String> hostsIn(String list) {
-    Map<Long, String> hosts = new HashMap<>();
-    for (String item : itemsOf(list)) {
-      String[] idAndHost = item.split("=", 2);
-      if (idAndHost.length == 2) hosts.put(Long.valueOf(idAndHost[0]), idAndHost[1]);
-    }
-    return hosts;
-  }
-
-  private static String[] itemsOf(String list) {
-    return list == null || list.isEmpty() ? new String[0] : list.split(",");
   }
 
   private void beginProposal(MasterEpoch epoch) {

@@ -20,6 +20,8 @@ public final class GuardedHAClient extends AutoSwitchHAClient {
   /** A connection that ends within this time after its handshake is opened again after the short pause, and not after 5 s. */
   private static final long YOUNG_CONNECTION_MS = 2_000;
   private static final long SHORT_PAUSE_MS = 100;
+  /** A master closes the connection of a new slave before the handshake, until its next poll of the nodes has named that slave. */
+  private static final long REFUSED_PAUSE_MS = 500;
 
   public interface Repair {
     void run() throws Exception;
@@ -109,12 +111,13 @@ public final class GuardedHAClient extends AutoSwitchHAClient {
    */
   @Override
   public void closeMasterAndWait() {
-    if (Clock.monotonicMs() >= youngUntilMs) {
+    boolean isYoung = Clock.monotonicMs() < youngUntilMs;
+    if (!isYoung && getCurrentState() != HAConnectionState.HANDSHAKE) {
       super.closeMasterAndWait();
       return;
     }
     closeMaster();
-    waitForRunning(SHORT_PAUSE_MS);
+    waitForRunning(isYoung ? SHORT_PAUSE_MS : REFUSED_PAUSE_MS);
   }
 
   /** A stopping client can miss its wake-up, and the broker's promotion would wait 5 s for it. */
