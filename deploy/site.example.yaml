@@ -89,7 +89,7 @@ rocketmq:
   # signatures:
   #   requiredFor: [operators]
   #   accounts: [{ accessKey: mqadmin, secretKey: { file: /etc/pollux/mqadmin-secret }, role: operator }]
-  # The brokers' networks. The node does not connect to a broker outside them, and cannot fail it over.
+  # The brokers' networks. A new broker joins only from them, and the node connects to no broker outside them.
   brokerRanges: [10.1.0.0/16, 10.2.0.0/16]
   # For brokers with ACL, and for those that enforce TLS (docs/guides/rocketmq-security.md).
   # brokers:
