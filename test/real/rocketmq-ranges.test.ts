@@ -129,7 +129,7 @@ describe('with ranges', () => {
   it('no node connects outside brokerRanges, however the address is written', async (t) => {
     const outside = await otherService('127.0.0.1');
     const inside = await otherService(BROKER);
-    const client = await clientOf(t, OPERATOR);
+    const client = await clientOf(t, BROKER);
     for (const [nth, host] of ['127.0.0.1', 'localhost', '::ffff:127.0.0.1', '127.1'].entries()) {
       const address = `${host}:${outside.port}`;
       await registerMaster(client, `outside-${nth}`, address);

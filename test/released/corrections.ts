@@ -22,13 +22,12 @@ export function expectedAnswers(release: string): Answers {
   return answers;
 }
 
-/** What the last release's command lines ask differently today. */
+/** A command line of the last release, after the changelog's upgrade steps. */
+export const upgradedLine = (line: string): string =>
+  /^init .*--rocketmq/.test(line) ? `${line} --broker-ranges 10.1.7.0/24` : line;
+
+/** What the last release's command lines ask differently today. It sent `unsafe` only in a second request, for older nodes' sake. */
 export const CHANGED_REQUESTS: Readonly<Record<string, Asked>> = {
-  // Without --broker-ranges, the new tier would refuse every broker.
-  'init 10.1.0.5 10.2.0.5 10.3.0.5 --out FOLDER/tier --sentinel-port 26380 --rocketmq --plain-clients': {
-    exitCode: 2,
-  },
-  // That release sent `unsafe` only in a second request, for older nodes' sake.
   'server resync orders-a orders-a-2 --unsafe': {
     method: 'POST',
     path: '/v1/groups/orders-a/replicas/orders-a-2/release?cluster=default&unsafe=true',

@@ -19,7 +19,7 @@ import { buildDeclarations } from '../support/declarations.ts';
 import { repositoryRoot } from '../support/repository.ts';
 import { type Asked, askedBy } from './command-lines.ts';
 import { differences, isFields } from './compare.ts';
-import { CHANGED_REQUESTS, WITHDRAWN } from './corrections.ts';
+import { CHANGED_REQUESTS, upgradedLine, WITHDRAWN } from './corrections.ts';
 import { exportLines, type PackageExports, packageExports } from './package-exports.ts';
 import { type LogLine, markOf } from './released-log.ts';
 import { FIRST_RELEASE, fixturePath, LAST_RELEASE, RELEASES, readFixture } from './releases.ts';
@@ -110,7 +110,10 @@ describe(`the interfaces of ${LAST_RELEASE.version}`, () => {
       assert.ok(lines.length > 50);
       for (const [line, asked] of lines) {
         const expected = CHANGED_REQUESTS[line] ?? asked;
-        assert.deepEqual(differences(expected, await askedBy(cli, line, directory, backup), line), []);
+        assert.deepEqual(
+          differences(expected, await askedBy(cli, upgradedLine(line), directory, backup), line),
+          [],
+        );
       }
     } finally {
       rmSync(directory, { recursive: true });

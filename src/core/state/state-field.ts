@@ -40,10 +40,7 @@ export const SMALL_MEMBER_BYTES = 128;
 /** Brackets and commas of a pair, and the brackets of a list in it. */
 const PAIR_PUNCTUATION_BYTES = 6;
 
-/**
- * Marks a field as written to snapshots only from this feature level on, because the previous release cannot read it.
- * @internal It has no caller while a new level has no field yet.
- */
+/** Marks a field as written to snapshots only from this feature level on, because the previous release cannot read it. */
 export const fromLevel = <Held>(level: number, field: StateField<Held>): StateField<Held> => ({
   ...field,
   level,

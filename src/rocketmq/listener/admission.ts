@@ -49,7 +49,7 @@ export class Admission {
         return failure(RESPONSE.noPermission, `${options.self} refused ${channel.host}: ${objection}`);
       }
     }
-    hosts.noteHost(sender, channel.host);
+    hosts.noteHost(sender, channel);
     this.#inherit(sender, channel.host);
     return run();
   }

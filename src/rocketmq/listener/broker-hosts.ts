@@ -8,22 +8,32 @@ import { BoundedMap } from '../../core/primitives/bounded-map.ts';
 import type { GroupName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { RocketmqListenerPorts } from './ports.ts';
-import { SERVICES, type Sender, type Service } from './senders.ts';
 
-/** A broker that connects from its own address keeps other hosts out for this long. Each time exceeds the pause between its requests. */
+/** A broker has an address setting for each of these services, so each may see it at another host, as behind a load balancer. */
+const SERVICES = ['nameServer', 'controller', 'rates'] as const;
+export type Service = (typeof SERVICES)[number];
+
+/** A broker that connects from its own address keeps other hosts out for this long, unless that connection closes. Each time exceeds the pause between its requests. */
 const EXCLUSIVE_MS: Readonly<Record<Service, number>> = {
   nameServer: 65_000,
   controller: 10_000,
   rates: 10_000,
 };
 
-export type BrokerAt = Pick<Sender, 'name' | 'address' | 'service'>;
+export type BrokerAt = {
+  readonly name: GroupName;
+  /** The broker's address for clients. Empty if a request names no broker that has one. */
+  readonly address: string;
+  readonly service: Service;
+};
+
+type Connection = { readonly host: string; isOpen(): boolean };
 
 type Seen = {
   /** The newest host is the last. */
   hosts: readonly string[];
-  /** When the broker last sent a request from the host of its own address. */
-  directAtMs: number;
+  /** The last request that the broker has sent from the host of its own address. */
+  direct?: { readonly atMs: number; readonly connection: Connection };
   keyDigest?: string;
 };
 
@@ -77,16 +87,19 @@ export class BrokerHosts {
 
   /** Whether the broker is running at its own address. A request from another host then cannot be the broker's. */
   isHeardDirectly(broker: BrokerAt): boolean {
-    const { directAtMs = Number.NEGATIVE_INFINITY } = this.#seen.get(keyOf(broker)) ?? {};
-    return this.#ports.clock.now().monotonicMs - directAtMs < EXCLUSIVE_MS[broker.service];
+    const direct = this.#seen.get(keyOf(broker))?.direct;
+    if (direct === undefined || !direct.connection.isOpen()) return false;
+    return this.#ports.clock.now().monotonicMs - direct.atMs < EXCLUSIVE_MS[broker.service];
   }
 
   /** Records the host of an admitted request. */
-  noteHost(broker: BrokerAt, host: string): void {
+  noteHost(broker: BrokerAt, connection: Connection): void {
+    const { host } = connection;
     if (broker.address === '' || broker.address.length > LIMITS.opaqueCharacters) return;
-    const seen = this.#seen.get(keyOf(broker)) ?? { hosts: [], directAtMs: Number.NEGATIVE_INFINITY };
+    const seen = this.#seen.get(keyOf(broker)) ?? { hosts: [] };
     seen.hosts = [...seen.hosts.filter((other) => other !== host), host].slice(-LIMITS.hostsPerBroker);
-    if (host === hostOf(broker.address)) seen.directAtMs = this.#ports.clock.now().monotonicMs;
+    if (host === hostOf(broker.address))
+      seen.direct = { atMs: this.#ports.clock.now().monotonicMs, connection };
     this.#seen.set(keyOf(broker), seen);
   }
 

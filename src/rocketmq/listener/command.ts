@@ -28,6 +28,7 @@ export type Channel = {
    * The local `host:port` to which the other side connected, and at which it can therefore reach this node.
    */
   readonly cameInAt: string;
+  isOpen(): boolean;
   /** Closes the connection once the pending answers are written. */
   closeSoon(why: string): void;
 };

@@ -322,6 +322,7 @@ function serve(
     host,
     siteByAddress: listener.idcOfAddress(host),
     cameInAt: joined(socket.localAddress ?? '', socket.localPort),
+    isOpen: () => !socket.destroyed,
     closeSoon: (why) => void setImmediate(() => connection.close(why)),
   };
   return connection;

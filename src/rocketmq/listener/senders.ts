@@ -1,19 +1,11 @@
 /** Which broker a request claims to come from. `broker-hosts.ts` checks that claim against the connection's host. */
-import type { GroupName } from '../../core/primitives/identifiers.ts';
 import type { MetadataState } from '../../core/state/state.ts';
 import { REQUEST } from '../wire/codes.ts';
 import type { Fields, RemotingCommand } from '../wire/remoting-command.ts';
+import type { BrokerAt, Service } from './broker-hosts.ts';
 import { brokerNameIn, textIn, wholeIn } from './names.ts';
 
-/** A broker has an address setting for each of these services, so each may see it at another host, as behind a load balancer. */
-export const SERVICES = ['nameServer', 'controller', 'rates'] as const;
-export type Service = (typeof SERVICES)[number];
-
-export type Sender = {
-  readonly name: GroupName;
-  /** The broker's address for clients. Empty if the request names no broker that has one. */
-  readonly address: string;
-  readonly service: Service;
+export type Sender = BrokerAt & {
   /** What the request does, if a broker never sends it first. Such a request cannot show that the broker has a new host. */
   readonly action: string | null;
 };

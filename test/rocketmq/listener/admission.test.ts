@@ -111,6 +111,15 @@ test('a host in the ranges cannot act as a running broker, not even as a member 
   assert.equal(await codeOf(broker.unregister()), ADMITTED);
 });
 
+test('a broker that restarts behind NAT is admitted as soon as its former connection has closed', async (t) => {
+  const { callerAt } = await open(t);
+  const direct = await callerAt(BROKER);
+  await join(direct);
+  direct.client.close();
+  const translated = await callerAt(GATEWAY, direct.place.address);
+  await eventually('it registers', async () => (await codeOf(translated.register())) === ADMITTED);
+});
+
 for (const address of ['192.0.2.7:10911', 'broker-a-0.brokers.example:10911'])
   test(`a broker that calls itself ${address} works from changing hosts in the ranges`, async (t) => {
     const { node, callerAt } = await open(t);

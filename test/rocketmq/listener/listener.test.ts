@@ -292,6 +292,7 @@ describe('dispatch', () => {
       id: 1,
       host: '127.0.0.1',
       siteByAddress: null,
+      isOpen: () => true,
       cameInAt: '127.0.0.1:9876',
       closeSoon: () => assert.fail('nobody is sent away'),
     };

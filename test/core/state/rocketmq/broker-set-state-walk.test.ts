@@ -303,10 +303,11 @@ test('any walk keeps every promise about broker sets, and a snapshot with the re
   );
   // A walk that never gets anywhere would prove nothing.
   assert.ok(overBudget > 100, `${overBudget} commands were taken back`);
-  // The walks run below the feature level of declared topics, changes of their queues and notes about writes.
+  // The walks run below the feature level of declared topics, changes of their queues, notes about writes and inherited hosts.
   // Those commands have tests of their own.
   const walked = Object.keys(everyBrokerSetCommand).filter(
-    (type) => !/^rocketmq(Topic|QueueChange)\.|\.note(Writes|Broker|Floors)$|\.judgeFork$/.test(type),
+    (type) =>
+      !/^rocketmq(Topic|QueueChange)\.|\.note(Writes|Broker|Floors)$|\.(judgeFork|inheritHost)$/.test(type),
   );
   const unseen = walked.filter((type) => !tally.accepted.has(type));
   assert.deepEqual(unseen, ['brokerSet.addStep'], 'commands that no walk had accepted');

@@ -1,5 +1,6 @@
 /** Which hosts a tier from `pollux init --rocketmq` and its masters admit as brokers. The brokers have no account. */
 import { execFile } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { promisify } from 'node:util';
 import { splitAddress } from '../../../../src/core/primitives/address.ts';
 import { RESPONSE } from '../../../../src/rocketmq/wire/codes.ts';
@@ -110,8 +111,9 @@ async function behindNat(ground: RocketmqGround, findings: Findings): Promise<vo
   await eventually('the slave is the master', async () => (await ground.master(SET)) === slave);
   await master.start();
   await ground.whole();
-  const alerts = await alertsOf(ground);
-  for (const gateway of gateways) findings.expect(!alerts.includes(gateway), `an alert names ${gateway}`);
+  const logs = (ground.tier.pollux?.nodes ?? []).map(({ logFile }) => readFileSync(logFile, 'utf8')).join('');
+  for (const gateway of gateways)
+    findings.expect(!logs.includes(`${gateway} was refused`), `${gateway} was refused`);
 }
 
 export const BROKER_HOST_ROWS: readonly Row[] = [
