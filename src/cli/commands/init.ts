@@ -6,9 +6,9 @@ import { dirname, join, resolve } from 'node:path';
 import { InvalidArgumentError } from 'commander';
 import { shellWord } from '../../core/primitives/command-line.ts';
 import { messageOf } from '../../core/primitives/error-message.ts';
-import { NAME_PATTERN, siteName } from '../../core/primitives/identifiers.ts';
+import { NAME_PATTERN } from '../../core/primitives/identifiers.ts';
+import { parseRange } from '../../core/primitives/ip-address.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
-import { buildAddressTable } from '../../core/routing/idc-of-address.ts';
 import { usage } from '../connection.ts';
 import { foundingFile, type NodeEntry, openNodeFile } from '../node-file.ts';
 import { readCount } from '../option-values.ts';
@@ -80,8 +80,13 @@ function entriesOf(hosts: readonly string[], options: Options): NodeEntry[] {
 
 function readRanges(text: string, earlier: readonly string[] = []): readonly string[] {
   const ranges = [...new Set([...earlier, ...text.split(/[\s,]+/).filter((range) => range !== '')])];
-  const checked = buildAddressTable(ranges.map((range) => ({ range, site: siteName('--broker-ranges') })));
-  if (!checked.ok) throw new InvalidArgumentError(checked.refusal.message);
+  for (const range of ranges) {
+    const parsed = parseRange(range, '--broker-ranges');
+    if (!parsed.ok)
+      throw new InvalidArgumentError(
+        `${parsed.refusal.message} Write an IP address, or a range such as 10.1.7.0/24.`,
+      );
+  }
   return ranges;
 }
 

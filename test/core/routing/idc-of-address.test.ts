@@ -3,12 +3,12 @@ import { isIP } from 'node:net';
 import { test } from 'node:test';
 import fc from 'fast-check';
 import { siteName } from '../../../src/core/primitives/identifiers.ts';
+import { parseIpAddress } from '../../../src/core/primitives/ip-address.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
 import {
   type AddressTable,
   buildAddressTable,
   idcOfAddress,
-  parseIpAddress,
 } from '../../../src/core/routing/idc-of-address.ts';
 
 function tableOf(ranges: Readonly<Record<string, string>>): AddressTable {
