@@ -35,6 +35,9 @@ export const CHANGED_REQUESTS: Readonly<Record<string, Asked>> = {
   },
 };
 
+/** The settings whose default is another than in the last release. The changelog names each. */
+export const CHANGED_DEFAULTS = ['configuration.governance.probes.brokerSets: the default is "all"'];
+
 /** The parts of the last release's interfaces that are gone. They served only older programs, and its manual shows none. */
 export const WITHDRAWN = {
   openApi: ['POST /v1/sessions body.gaps: is gone', 'POST /v1/sessions answer.wantsGaps: is gone'],

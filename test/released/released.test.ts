@@ -19,7 +19,7 @@ import { buildDeclarations } from '../support/declarations.ts';
 import { repositoryRoot } from '../support/repository.ts';
 import { type Asked, askedBy } from './command-lines.ts';
 import { differences, isFields } from './compare.ts';
-import { CHANGED_REQUESTS, upgradedLine, WITHDRAWN } from './corrections.ts';
+import { CHANGED_DEFAULTS, CHANGED_REQUESTS, upgradedLine, WITHDRAWN } from './corrections.ts';
 import { exportLines, type PackageExports, packageExports } from './package-exports.ts';
 import { type LogLine, markOf } from './released-log.ts';
 import { FIRST_RELEASE, fixturePath, LAST_RELEASE, RELEASES, readFixture } from './releases.ts';
@@ -123,7 +123,7 @@ describe(`the interfaces of ${LAST_RELEASE.version}`, () => {
   it('its configuration keys are taken, with the same defaults', () => {
     const old = readFixture<object>(release, 'configuration.json');
     const now = z.toJSONSchema(configurationSchema, { io: 'input', unrepresentable: 'any' });
-    assert.deepEqual(schemaBreaks({ old, now }, 'sent', 'configuration'), []);
+    assert.deepEqual(schemaBreaks({ old, now }, 'sent', 'configuration'), CHANGED_DEFAULTS);
   });
 
   it('its metrics are there, with the same labels', () => {

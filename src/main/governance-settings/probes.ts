@@ -8,7 +8,7 @@ export const probesSection = z
     enabled: z
       .boolean()
       .default(true)
-      .describe('Whether nodes write probe messages to the masters that carry topics.'),
+      .describe('Whether nodes write probe messages to broker sets, and to other brokers that carry topics.'),
     intervalSeconds: z.int().min(1).max(60).default(5).describe('The time between two probes from one IDC.'),
     slowMs: z
       .int()
@@ -18,9 +18,9 @@ export const probesSection = z
       .describe('A probe message that takes longer than this time is shown as slow.'),
     brokerSets: z
       .enum(['declared', 'all'])
-      .default('declared')
+      .default('all')
       .describe(
-        'Which RocketMQ broker sets get probe messages. With `declared`, only the sets that carry a declared or owned topic get them.',
+        'Which RocketMQ broker sets get probe messages. With `declared`, only the sets that carry a declared or owned topic get them, and a slow disk in another set pages nobody.',
       ),
   })
   .prefault({})

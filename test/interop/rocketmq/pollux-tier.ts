@@ -11,6 +11,9 @@ import { type GroundPlan, type RocketmqTier, SITES, type Site, type TierNode } f
 /** The agents' producers poll for routes each second, so a drill need not wait for the default poll. */
 export const FOR_QUICK_CLIENTS = { rocketmq: { clientPollMs: 1_000 } } as const;
 
+/** For rows that decide which bytes a broker's log has, or that count all messages in the topic of a set. */
+export const WITHOUT_PROBES = { governance: { probes: { enabled: false } } } as const;
+
 function siteOf(name: string): Site {
   const found = SITES.find((site) => site === name);
   if (found === undefined) throw new Error(`${name} is no site`);

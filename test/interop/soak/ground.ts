@@ -116,7 +116,6 @@ async function startRedisGround(sites: Sites, heaps: LiveHeaps, pager: Pager): P
   return redis;
 }
 
-/** The topics are declared in pollux, which allows it to write probe messages to their sets. */
 async function declareSetTopics({ admin }: RedisGround, { brokers, agents }: RocketmqGround): Promise<void> {
   for (const { name } of SETS) {
     const body = { name: topicOf(name), queues: [{ set: name, readQueues: QUEUES, writeQueues: QUEUES }] };

@@ -18,8 +18,12 @@ import {
 import type { Instant } from '../../primitives/instant.ts';
 import { OUTAGE_TIMES, PROMISED } from '../../primitives/paging-times.ts';
 import { writeRefusalOf } from '../../state/rocketmq/acknowledgements.ts';
-import { masterBrokerOf, wasNeverMastered } from '../../state/rocketmq/broker-set-queries.ts';
-import { type Broker, type BrokerSet, PERMISSION_BITS } from '../../state/rocketmq/broker-set-state.ts';
+import {
+  isRegisteredReadOnly,
+  masterBrokerOf,
+  wasNeverMastered,
+} from '../../state/rocketmq/broker-set-queries.ts';
+import type { Broker, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
 import type { MetadataState } from '../../state/state.ts';
 import { closedToClientsSinceMs } from './broker-access.ts';
 import { isClosedSet } from './closed-sets.ts';
@@ -60,16 +64,9 @@ const explainsOutage = (alert: Alert): boolean =>
   !isOwnAlert(alert) &&
   !isNamed(alert, 'messagesUnreadable', 'electionLostMessages', 'clientsLockedOut');
 
-/**
- * Detects a master whose `brokerPermission` forbids writes. Every broker has a topic that is named after its broker
- * set, and such a master registers that topic as read-only.
- */
-function permissionObstacle({ namedSets, topicQueues }: MetadataState, name: GroupName): string | null {
-  const set = namedSets.get(name);
-  const address = set?.addresses.get(0);
-  if (address === undefined || set?.writePermission !== 'asRegistered') return null;
-  const permission = topicQueues.get(name)?.find((queues) => queues.name === name)?.permission ?? 0;
-  if ((permission & PERMISSION_BITS.readWrite) !== PERMISSION_BITS.read) return null;
+function permissionObstacle(state: MetadataState, name: GroupName): string | null {
+  const address = state.namedSets.get(name)?.addresses.get(0);
+  if (address === undefined || !isRegisteredReadOnly(state, name)) return null;
   return `its master registers its topics as read-only. Allow writes with mqadmin updateBrokerConfig -b ${shellWord(address)} -k brokerPermission -v 6.`;
 }
 

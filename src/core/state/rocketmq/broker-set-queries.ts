@@ -5,7 +5,7 @@ import { type GroupKey, type GroupName, groupKey, type SiteName } from '../../pr
 import { widestStop } from '../queries.ts';
 import { movableKey } from '../site-moves/drill-state.ts';
 import type { AutomaticStop, MetadataState } from '../state.ts';
-import type { Broker, BrokerSet, NamedSet } from './broker-set-state.ts';
+import { type Broker, type BrokerSet, type NamedSet, PERMISSION_BITS } from './broker-set-state.ts';
 
 export function findBrokerSetByKey(state: MetadataState, key: GroupKey): BrokerSet | null {
   for (const set of state.brokerSets.values()) if (set.key === key) return set;
@@ -14,6 +14,16 @@ export function findBrokerSetByKey(state: MetadataState, key: GroupKey): BrokerS
 
 export const masterBrokerOf = (set: BrokerSet): Broker | null =>
   set.master === null ? null : (set.brokers.get(set.master) ?? null);
+
+/**
+ * Whether the `brokerPermission` of the set's master forbids writes. Every broker has a topic that is named after its
+ * broker set, and such a master registers that topic as read-only.
+ */
+export function isRegisteredReadOnly({ namedSets, topicQueues }: MetadataState, name: GroupName): boolean {
+  if (namedSets.get(name)?.writePermission !== 'asRegistered') return false;
+  const permission = topicQueues.get(name)?.find((queues) => queues.name === name)?.permission ?? 0;
+  return (permission & PERMISSION_BITS.readWrite) === PERMISSION_BITS.read;
+}
 
 /**
  * Whether a deposed broker may still believe that it is the master. It may if it lost id 0 in an election and

@@ -18,7 +18,7 @@ import { replay } from './messages/replay.ts';
 import { resendAtSet } from './messages/resend.ts';
 import { rocketmqSearch } from './messages/search.ts';
 import { send, tail } from './messages/send-and-tail.ts';
-import { probeBrokerSet, sendProbe } from './probe.ts';
+import { probeBrokerSet, probeTopicOf, sendProbe } from './probe.ts';
 import { reposition, type TopicAtSet } from './reposition.ts';
 import { connectorOf } from './requests.ts';
 import { sampleSet } from './sample.ts';
@@ -61,7 +61,8 @@ export const openRocketmq = (host: BrokerHost, pace: SearchPace, keeper: SetKeep
     if (!set.ok) return set;
     return connectorOf(host.brokers, set.value.cluster)(set.value.masterAddress, (master) =>
       work(async () => {
-        const sent = await sendProbe(master, group, Math.floor(host.brokers.clock.now().wallMs));
+        const { wallMs } = host.brokers.clock.now();
+        const sent = await sendProbe(master, probeTopicOf(group), Math.floor(wallMs));
         return sent.ok ? accepted('acknowledged') : sent;
       }),
     );

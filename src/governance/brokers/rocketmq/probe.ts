@@ -13,6 +13,12 @@ import { sendRequest } from './send-request.ts';
 
 const probeBody = (wallMs: number): Buffer => Buffer.from(`pollux probe ${wallMs}`);
 
+/**
+ * A broker refuses sends to its own topic if the set's name, such as `idc-a@orders`, is not valid for a topic. Every broker
+ * has the topic `BenchmarkTest` too.
+ */
+export const probeTopicOf = (set: string): string => (/^[\w%|-]{1,127}$/.test(set) ? set : 'BenchmarkTest');
+
 /** Succeeds only with SEND_OK, and returns the message's offset in its queue. */
 export function sendProbe(master: AdminConnection, topic: string, wallMs: number): Promise<Result<number>> {
   const probe = { producerGroup: 'pollux-probe', topic, queue: 0, bornWallMs: wallMs, properties: new Map() };
@@ -45,7 +51,7 @@ async function sendAndRead(master: AdminConnection, topic: string, wallMs: numbe
   const message = await master.ask({ code: ADMIN_REQUEST.viewMessage, fields: { topic, offset } });
   return !message.ok || message.value.includes(probeBody(wallMs))
     ? message
-    : refused('brokerRefused', `The master of ${topic} returned another message than the probe.`);
+    : refused('brokerRefused', `The broker at ${master.address} returned another message than the probe.`);
 }
 
 export function probeBrokerSet(
@@ -54,5 +60,5 @@ export function probeBrokerSet(
   wallMs: number,
   attempt: Attempt,
 ): Promise<Result<unknown>> {
-  return attempt.timed(() => sendAndRead(master, set, Math.floor(wallMs), attempt));
+  return attempt.timed(() => sendAndRead(master, probeTopicOf(set), Math.floor(wallMs), attempt));
 }

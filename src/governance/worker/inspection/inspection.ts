@@ -66,7 +66,8 @@ export class Inspection implements Feature {
     const rates = new Map(this.#flows.masterRates().map((rate) => [`${rate.cluster}/${rate.group}`, rate]));
     for (const { group, record } of this.#groups.values()) {
       record.noteRates(rates.get(`${group.cluster}/${group.group}`), judging);
-      for (const { idc, isExcused } of this.#idcs) if (isExcused || group.isKnownDown) record.excuse(idc);
+      for (const { idc, isExcused } of this.#idcs)
+        if (isExcused || group.isKnownDown || !group.isProbed) record.excuse(idc);
     }
     if (isLeader) await this.#raiseAlerts(judging);
   }
@@ -119,6 +120,7 @@ export class Inspection implements Feature {
   async #raiseAlerts(judging: Judging): Promise<void> {
     const { node } = this.#ports;
     const raisedIds = await node.raisedIds(PROBE_ALERTS);
+    const unsampledIds = await node.raisedIds(['brokerSetNotSampled']);
     // A worker that has just started knows no round yet, and must not clear alerts whose cause persists.
     const isBlind =
       this.#recorded.size < this.#idcs.length && judging.nowMs - this.#startedMs < judging.freshMs;
@@ -131,9 +133,11 @@ export class Inspection implements Feature {
           { name: 'masterRefuses', subject, message: `${noun} ${group.group} takes no writes. ${refusal}` },
         ];
       }
+      // An alert about the nodes' access replaces only the warning. It does not explain a master that refuses every producer.
+      if (unsampledIds.has(alertId('brokerSetNotSampled', subject))) return [];
       const forMs = raisedIds.has(alertId('probeFails', subject)) ? 0 : INSPECTION_LIMITS.failingMs;
-      const failures = this.#idcs.flatMap(({ idc }) => {
-        const error = record.lastingError(idc, forMs, judging);
+      const failures = this.#idcs.flatMap(({ idc, isLockedOut }) => {
+        const error = isLockedOut ? null : record.lastingError(idc, forMs, judging);
         return error === null ? [] : { idc, error };
       });
       const from = failures.map(({ idc }) => idc).join(' and ');

@@ -1,13 +1,15 @@
 /** The parts of the state that the worker needs for probe messages. */
 import { type Alert, isNamed } from '../../../core/alerts/board.ts';
+import type { AlertName } from '../../../core/alerts/catalogue.ts';
 import { isOutage } from '../../../core/alerts/outages.ts';
 import type { ServerFigures } from '../../../core/node/server-health.ts';
 import { groupKey, keyParts, type NodeName } from '../../../core/primitives/identifiers.ts';
 import { accepted, type Result } from '../../../core/primitives/refusal.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../../../core/primitives/steps.ts';
 import { masterOfCurrentEpoch, standsIn } from '../../../core/routing/route.ts';
-import { idcOfSet } from '../../../core/state/rocketmq/broker-set-queries.ts';
-import type { BrokerGroup, ExternalCluster } from '../../../core/state/state.ts';
+import { idcOfSet, isRegisteredReadOnly } from '../../../core/state/rocketmq/broker-set-queries.ts';
+import type { NamedSet } from '../../../core/state/rocketmq/broker-set-state.ts';
+import type { BrokerGroup, ExternalCluster, MetadataState } from '../../../core/state/state.ts';
 import type { Holder } from '../../../core/state/topic-view.ts';
 import type { InspectedGroup } from '../../topics/inspection/probes.ts';
 import type { NodeSide } from './ports.ts';
@@ -17,11 +19,13 @@ const explainsFailedProbes = (alert: Alert): boolean =>
   isNamed(alert, 'held') || (isOutage(alert) && !isNamed(alert, 'masterRefuses'));
 
 export type InspectionPlan = {
-  /** `isExcused`: the IDC is evacuated, or an alert says that one of its nodes is cut off or locked out. */
   readonly idcs: readonly {
     readonly idc: string;
     readonly nodes: readonly NodeName[];
+    /** The IDC is evacuated, or an alert says that one of its nodes is cut off. */
     readonly isExcused: boolean;
+    /** An alert says that some RocketMQ brokers refuse one of its nodes. */
+    readonly isLockedOut: boolean;
   }[];
   readonly groups: readonly PlannedGroup[];
 };
@@ -52,9 +56,15 @@ const externalsWithTopics = ({ nodeApi, catalog }: NodeSide): ExternalCluster[] 
 
 const mayProbe = ({ watchOnly, kind }: BrokerGroup): boolean => !watchOnly && kind !== 'http';
 
-function* probedSets(side: NodeSide, probesAllSets: boolean): Steps<ReadonlySet<string>> {
-  const { namedSets, declaredTopics, applications, externalClusters } = side.nodeApi.state();
-  if (probesAllSets || namedSets.size === 0) return new Set(namedSets.keys());
+/**
+ * Both permissions change only the routes. The master would still store a probe message, which says nothing about
+ * producers, and it may refuse one because the operator has begun to stop the set.
+ */
+const isClosedToProducers = (state: MetadataState, { name, writePermission }: NamedSet): boolean =>
+  writePermission === 'wiped' || isRegisteredReadOnly(state, name);
+
+function* setsWithKnownTopics(side: NodeSide): Steps<ReadonlySet<string>> {
+  const { declaredTopics, applications, externalClusters } = side.nodeApi.state();
   const sets = new Set<string>([...externalClusters.values()].flatMap(({ brokerSet }) => brokerSet ?? []));
   for (const { queues } of [...declaredTopics.values()]) {
     yield VALUE_WORK_BYTES;
@@ -69,6 +79,13 @@ function* probedSets(side: NodeSide, probesAllSets: boolean): Steps<ReadonlySet<
   return sets;
 }
 
+function* probedSets(side: NodeSide, probesAllSets: boolean): Steps<ReadonlySet<string>> {
+  const chosen = probesAllSets ? null : yield* setsWithKnownTopics(side);
+  const state = side.nodeApi.state();
+  const open = [...state.namedSets.values()].filter((set) => !isClosedToProducers(state, set));
+  return new Set(open.map(({ name }) => name).filter((name) => chosen?.has(name) ?? true));
+}
+
 function presenceOf(servers: readonly ServerFigures[]) {
   const present = servers.filter(({ health }) => !['down', 'silent', 'unknown'].includes(health.state));
   return {
@@ -79,11 +96,10 @@ function presenceOf(servers: readonly ServerFigures[]) {
 
 function idcsOf({ nodeApi, nodesFor }: NodeSide): InspectionPlan['idcs'] {
   const { sites, members, idcStates } = nodeApi.state();
-  const troubled = nodeApi
-    .alerts()
-    .flatMap((alert) =>
-      isNamed(alert, 'nodeSilent', 'nodeLinkCut', 'brokerAccessRefused') ? (alert.subject.node ?? []) : [],
-    );
+  const nodesWith = (...names: readonly AlertName[]): NodeName[] =>
+    nodeApi.alerts().flatMap((alert) => (isNamed(alert, ...names) ? (alert.subject.node ?? []) : []));
+  const cutOff = nodesWith('nodeSilent', 'nodeLinkCut');
+  const lockedOut = nodesWith('brokerAccessRefused');
   return [...sites.values()]
     .filter(({ kind }) => kind === 'idc')
     .map(({ name: idc }) => {
@@ -91,7 +107,8 @@ function idcsOf({ nodeApi, nodesFor }: NodeSide): InspectionPlan['idcs'] {
       return {
         idc,
         nodes: nodesFor(idc).filter(isThere),
-        isExcused: idcStates.has(idc) || troubled.some(isThere),
+        isExcused: idcStates.has(idc) || cutOff.some(isThere),
+        isLockedOut: lockedOut.some(isThere),
       };
     });
 }

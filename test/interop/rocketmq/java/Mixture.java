@@ -65,6 +65,8 @@ final class Mixture implements TransactionListener {
     consumer.subscribe(topic, "*");
     consumer.registerMessageListener((MessageListenerConcurrently) (messages, context) -> {
       for (MessageExt message : messages) {
+        // Only the nodes' probe messages have no tag.
+        if (message.getTags() == null) continue;
         boolean wasPopped = message.getProperty("POP_CK") != null;
         if (wasPopped == group.equals("pop")) numbers.add(numberOf(message));
       }

@@ -14,6 +14,8 @@ final class Reading {
   /** An answer without messages may be a broker that is not ready yet; after so many it is the end. */
   private static final int EMPTY_ANSWERS = 20;
   private static final long EMPTY_PAUSE_MS = 100;
+  /** The nodes write probe messages to the topic with the name of a broker set. */
+  private static final String PROBE_PREFIX = "pollux probe ";
 
   private Reading() {}
 
@@ -53,7 +55,9 @@ final class Reading {
         if (result.getPullStatus() == PullStatus.NO_NEW_MSG) continue;
       } else {
         for (MessageExt message : result.getMsgFoundList()) {
-          String[] words = new String(message.getBody(), StandardCharsets.UTF_8).split(" ");
+          String body = new String(message.getBody(), StandardCharsets.UTF_8);
+          if (body.startsWith(PROBE_PREFIX)) continue;
+          String[] words = body.split(" ");
           found.computeIfAbsent(words[0], none -> new TreeSet<>()).add(Long.parseLong(words[1]));
         }
       }

@@ -93,9 +93,8 @@ async function assertDoctorAgrees({ reader }: Scene): Promise<void> {
   assert.match(await reader.run('pollux doctor || true'), /^ok +broker settings/m);
 }
 
-/** Probe messages need rights that nothing else on the page needs. They go only to sets with a declared topic. */
+/** Probe messages need rights that nothing else on the page needs. */
 async function assertProbesPass({ reader }: Scene): Promise<void> {
-  await reader.run(`pollux topic add declared --cluster "$CLUSTER" --queues ${MOVED_SET}=1`);
   await reader.run(
     `until pollux inspect now --cluster "$CLUSTER" | grep -E '^${MOVED_SET} .* (ok|slow) [0-9]'; do sleep 3; done`,
   );

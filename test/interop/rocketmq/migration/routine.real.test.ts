@@ -56,7 +56,7 @@ async function startSet(scene: Scene): Promise<void> {
   await reader.run(reader.take('createAcl').replace('Get,List', 'Get'));
   await createAccount(agents.stock, NODE_LIST);
   await createTopic(agents.stock, NODE_LIST, [MOVED_SET]);
-  // A declared topic gets probe messages, so a master that refuses sends pages.
+  // The jobs also have to work for a set that carries a declared topic.
   await reader.run(`pollux topic add declared --cluster "$CLUSTER" --queues ${MOVED_SET}=1`);
   await reader.run('pollux application webhook-test');
 }

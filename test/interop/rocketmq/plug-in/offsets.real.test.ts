@@ -7,6 +7,7 @@ import { eventually } from '../../../support/eventually.ts';
 import { BROKER_PORT, type Broker, connectToBroker } from '../broker.ts';
 import { CLIENT_IDC, type GroundPlan, type RocketmqGround } from '../ground.ts';
 import { pollux } from '../near/ground.ts';
+import { FOR_QUICK_CLIENTS, WITHOUT_PROBES } from '../pollux-tier.ts';
 import type { Findings } from '../row.ts';
 import { testRows } from '../row-tests.ts';
 
@@ -27,6 +28,7 @@ const pair = (): GroundPlan => ({
       settings: { minInSyncReplicas: 1 },
     },
   ],
+  configuration: { ...FOR_QUICK_CLIENTS, ...WITHOUT_PROBES },
 });
 
 async function rolesOf(ground: RocketmqGround): Promise<Roles> {

@@ -8,6 +8,7 @@ import { remotingClient } from '../../../support/remoting-client.ts';
 import { type Broker, REPLICATION_PORT } from '../broker.ts';
 import { CLIENT_IDC, type RocketmqGround } from '../ground.ts';
 import { pollux } from '../near/ground.ts';
+import { FOR_QUICK_CLIENTS, WITHOUT_PROBES } from '../pollux-tier.ts';
 import type { Findings, Row } from '../row.ts';
 import { testRows } from '../row-tests.ts';
 
@@ -72,6 +73,7 @@ const rowOf = (hasPlugIn: boolean): Row => ({
         settings: { minInSyncReplicas: 1 },
       },
     ],
+    configuration: { ...FOR_QUICK_CLIENTS, ...WITHOUT_PROBES },
   }),
   run: (ground, findings) => stallAndFailOver(ground, findings, hasPlugIn),
 });

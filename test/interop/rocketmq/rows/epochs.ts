@@ -13,6 +13,7 @@ import { eventually } from '../../../support/eventually.ts';
 import { type Broker, connectToBroker } from '../broker.ts';
 import { CLIENT_IDC, type GroundPlan, type RocketmqGround } from '../ground.ts';
 import { polluxOf } from '../near/ground.ts';
+import { FOR_QUICK_CLIENTS, WITHOUT_PROBES } from '../pollux-tier.ts';
 import { replicationOf } from '../replication.ts';
 import type { Findings, Row } from '../row.ts';
 import { copiedTopics, createTopics, EVERYWHERE } from '../topics.ts';
@@ -32,6 +33,7 @@ const pair = (hasPlugIn: boolean) => (): GroundPlan => ({
       settings: { totalReplicas: 2, minInSyncReplicas: 1 },
     },
   ],
+  configuration: { ...FOR_QUICK_CLIENTS, ...WITHOUT_PROBES },
 });
 
 const storeOf = ({ directory }: RocketmqGround, { name }: Broker): string => join(directory, name);

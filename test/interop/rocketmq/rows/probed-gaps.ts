@@ -10,7 +10,6 @@ import { eventually } from '../../../support/eventually.ts';
 import { type Ground, type GroundServer, operate, prepareGround, taken } from '../../../support/ground.ts';
 import { connectToBroker } from '../broker.ts';
 import { CLIENT_IDC, type GroundPlan, type RocketmqGround } from '../ground.ts';
-import { FOR_QUICK_CLIENTS } from '../pollux-tier.ts';
 import type { Findings, Row } from '../row.ts';
 import { createTopics, EVERYWHERE } from '../topics.ts';
 import { SEND_INTERVAL_MS } from '../traffic.ts';
@@ -37,7 +36,6 @@ const pairWithQuickClient = (): GroundPlan => ({
       settings: { totalReplicas: 2, transactionTimeOut: TRANSACTION_TIMEOUT_MS },
     },
   ],
-  configuration: { ...FOR_QUICK_CLIENTS, governance: { probes: { brokerSets: 'all' } } },
   client: { properties: { 'agent.pollMs': 100 } },
 });
 

@@ -8,6 +8,7 @@ import { must } from '../../../../src/core/primitives/assert.ts';
 import { eventually } from '../../../support/eventually.ts';
 import { CLIENT_IDC, type GroundPlan, type RocketmqGround } from '../ground.ts';
 import { polluxOf } from '../near/ground.ts';
+import { FOR_QUICK_CLIENTS, WITHOUT_PROBES } from '../pollux-tier.ts';
 import { replicationOf } from '../replication.ts';
 import type { Findings, Row } from '../row.ts';
 import { copiedTopics, createTopics, EVERYWHERE } from '../topics.ts';
@@ -32,6 +33,7 @@ const patientPair = (hasPlugIn: boolean) => (): GroundPlan => ({
       settings: { totalReplicas: 2, slaveTimeout: SEND_WAITS_MS },
     },
   ],
+  configuration: { ...FOR_QUICK_CLIENTS, ...WITHOUT_PROBES },
   client: { properties: { 'agent.sendTimeoutMs': SEND_WAITS_MS } },
 });
 

@@ -15,6 +15,7 @@ import {
   type Settings,
 } from '../../ground.ts';
 import { pollux, polluxOf } from '../../near/ground.ts';
+import { FOR_QUICK_CLIENTS, WITHOUT_PROBES } from '../../pollux-tier.ts';
 import type { Findings, Row } from '../../row.ts';
 import { Handler, type HandlerPlan } from './handler.ts';
 import { type Batch, createTopic, reportOf, send } from './requests.ts';
@@ -56,6 +57,7 @@ export const setPlan = (
       settings: (position) => ({ ...SET_SETTINGS, ...settingsOf(position) }),
     },
   ],
+  configuration: { ...FOR_QUICK_CLIENTS, ...WITHOUT_PROBES },
   // A new master serves a client's group, and checks its transactions, only after that client's heartbeat.
   client: { properties: { 'agent.heartbeatMs': 1_000 } },
 });
