@@ -6,7 +6,7 @@ import { PATIENT_CONSENSUS } from '../../../support/tier.ts';
 import type { Progress } from '../../progress.ts';
 import type { GroundPlanner } from '../../rocketmq/ground.ts';
 import { type Jars, resolveBroker } from '../../rocketmq/jars.ts';
-import { FOR_QUICK_CLIENTS, startPolluxTier } from '../../rocketmq/pollux-tier.ts';
+import { FOR_QUICK_CLIENTS, startPolluxTier, WITHOUT_PROBES } from '../../rocketmq/pollux-tier.ts';
 import { prepareGround } from '../../rocketmq/prepare.ts';
 import { brokerServersOf, type SoakGround } from '../ground.ts';
 import { USUAL_LATENCY } from '../layout.ts';
@@ -33,7 +33,8 @@ function plannerOf(release: string, disks: Disks): GroundPlanner {
           properties: BROKER_PROPERTIES,
         },
       ],
-      configuration: { ...FOR_QUICK_CLIENTS, consensus: CONSENSUS },
+      // The quiet episodes need a log that does not grow.
+      configuration: { ...FOR_QUICK_CLIENTS, ...WITHOUT_PROBES, consensus: CONSENSUS },
       client: {
         properties: CLIENT_PROPERTIES,
         hosts: {
