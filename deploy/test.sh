@@ -22,17 +22,17 @@ usage: deploy/test.sh [--all] [--long [PART...]]
                      After a change to src/core or test/simulation. It only computes, so it runs beside the other parts,
                      at low priority; it then takes over two hours.
     simulations      The simulations with all their seeds, and every kept scenario. After a change to src/core.
-    faults           The rest of the fault table, of what-if and of the Sentinel clients' faults; linearizability; disks.
+    faults           The rest of the fault table and of the Sentinel clients' faults; what-if; linearizability; disks.
                      After a change to consensus, detection, failover, the disk log or the Sentinel listener.
     operations       More cases of adoption, planned work, drills, backups, alerts and misconfiguration on real servers,
-                     nodes that are replaced, TLS, the installations from git and on three hosts, the chart at an API server,
-                     and the files of a release.
+                     nodes that are replaced or recovered, the data of every release, TLS, the installations from git and on
+                     three hosts, the chart at an API server, and the files of a release.
                      After a change to src/redis, src/cli, src/main, the package or deploy/release.sh.
     limits           A tier at its stated limits, and every benchmark with tiny sizes.
                      After a change to a limit, to snapshots, to registrations or to test/bench.
     both-servers     The tests and faults about servers, on Valkey. After a change to src/redis.
-    rocketmq         The slow rows with real brokers: outages, restore, rotation, migration, older releases.
-                     After a change to src/rocketmq, src/core/failover/rocketmq or the migration page.
+    rocketmq         The slow rows with real brokers: outages, restore, rotation, migration, older releases, Spring Boot, gRPC.
+                     After a change to src/rocketmq, src/core/failover/rocketmq, the Java code or the migration page.
     nearness         Real RocketMQ producers and consumers in two IDCs, through rules, faults, pauses and drills.
                      After a change to src/governance, src/core/routing or the Java library.
     governance       Every alert to owners, the search for messages, rate limits and services on real Redis and RocketMQ;

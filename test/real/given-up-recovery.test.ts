@@ -4,8 +4,11 @@ import { test } from 'node:test';
 import type { StatusAnswer } from '../../src/contract/status.ts';
 import { eventually } from '../support/eventually.ts';
 import { isWhole, operate, prepareGround } from '../support/ground.ts';
+import { longFile } from '../support/long.ts';
 import { startManualPager } from '../support/manual-pager.ts';
 import type { RedisServer } from '../support/redis-server.ts';
+
+longFile('operations');
 
 const FILLER_BYTES = 100_000;
 

@@ -128,11 +128,11 @@ async function openReleased(release: string, directory: string): Promise<OneNode
   return node;
 }
 
-/** Each release costs three starts of a node. The next release's directories were filled in the same way as this one's, and hold more. */
-const LONG_RELEASE = '2e89f2db';
+/** Each release costs four starts of a node. `test/released/released.test.ts` reads the log, snapshot and backup of those in between. */
+const ALWAYS_OPENED: readonly string[] = [FIRST_RELEASE, LAST_RELEASE.commit];
 
 for (const release of RELEASES)
-  describe(`release ${release}`, release === LONG_RELEASE ? long('operations') : {}, () => {
+  describe(`release ${release}`, ALWAYS_OPENED.includes(release) ? {} : long('operations'), () => {
     const answers = expectedAnswers(release);
 
     for (const [archive, kept] of [

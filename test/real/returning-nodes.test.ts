@@ -3,7 +3,10 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { eventually } from '../support/eventually.ts';
 import { operate, prepareGround } from '../support/ground.ts';
+import { longFile } from '../support/long.ts';
 import { startManualPager } from '../support/manual-pager.ts';
+
+longFile('operations');
 
 const PAGE = 'unprovable/group/default/orders';
 

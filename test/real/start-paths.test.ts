@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { placeClient } from '../support/client-package.ts';
 import { leftOutIf } from '../support/left-out.ts';
+import { long } from '../support/long.ts';
 import { polluxEntry } from '../support/pollux-process.ts';
 import { repositoryRoot } from '../support/repository.ts';
 import { follow, noSites, testStartPages } from './start-pages.ts';
@@ -19,6 +20,8 @@ async function linkThisBuild(folder: string, page: string): Promise<void> {
 
 testStartPages(linkThisBuild);
 
-test('a team archives a message, finds it and replays it', leftOutIf(noSites), (t) =>
-  follow(t, 'docs/guides/archive.md', linkThisBuild),
+test(
+  'a team archives a message, finds it and replays it',
+  { ...leftOutIf(noSites), ...long('topics') },
+  (t) => follow(t, 'docs/guides/archive.md', linkThisBuild),
 );

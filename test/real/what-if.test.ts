@@ -22,18 +22,19 @@ import {
 import { whyNoMounting } from '../support/disk-fault.ts';
 import { eventually } from '../support/eventually.ts';
 import { leftOutIf } from '../support/left-out.ts';
-import { long } from '../support/long.ts';
+import { longFile } from '../support/long.ts';
 import { runPollux } from '../support/pollux-process.ts';
 import { countRepeat } from '../support/repeats.ts';
 import { whyNoSites } from '../support/sites.ts';
 import type { TierNode } from '../support/tier.ts';
+
+longFile('faults');
 
 /** A failure lasts at least so long: longer than the tier takes to elect, to suspect, or to give up a slave. */
 const LASTS_MS = 3_200;
 /** What was foreseen has to stay so for this long. */
 const HOLDS_MS = 1_000;
 
-const COMMONEST_FAILURES = ['a master', 'a whole IDC'];
 const ATTEMPTS = 3;
 
 class Disturbed extends Error {}
@@ -145,10 +146,7 @@ describe('what-if agrees with what then happens', leftOutIf(why), () => {
     for (const end of ends) await end();
   });
 
-  for (const failure of FAILURES)
-    it(failure.name, COMMONEST_FAILURES.includes(failure.name) ? {} : long('faults'), (t) =>
-      undisturbedTrial(t, failure),
-    );
+  for (const failure of FAILURES) it(failure.name, (t) => undisturbedTrial(t, failure));
 
   it('a forecast that is wrong in any one point does not agree', (t) => {
     assert.notEqual(tried.length, 0);

@@ -68,9 +68,13 @@ describe('the commonest cases', NEEDS_JAVA, () => {
     await report(t, await searchEachKind(await ground.get(), true));
   });
 
-  test('services: a service gets and loses its rules by the file, and its owner is alerted', async (t) => {
-    await report(t, await tryServices(await ground.get()));
-  });
+  test(
+    'services: a service gets and loses its rules by the file, and its owner is alerted',
+    long('governance'),
+    async (t) => {
+      await report(t, await tryServices(await ground.get()));
+    },
+  );
 });
 
 describe('figures: rates and warnings beside what the clients do', {

@@ -45,13 +45,11 @@ const rows = [
 /** The cases that run without `--long`: one for each way of running RocketMQ that the README names. */
 const essential = named(rows, [
   'lost-idc',
-  'spring-starter',
   'limit-stock',
   'near-short',
   'secured-acl-1',
   'controller-unreachable',
   'secured-tls-mutual',
-  'grpc-proxy',
 ]);
 
 testRows(rows, (row) => (essential.includes(row) ? {} : long('rocketmq')));

@@ -120,7 +120,7 @@ describe('one tier with every kind of broker', NEEDS_JAVA, () => {
   test('way-back: an owner undoes a move without an operator', long('topics'), checksOf(ownersMoveBack));
   test('round-trip: a topic visits every kind', long('topics'), checksOf(roundTrip));
   test('takeover: what an existing RocketMQ platform brings', long('topics'), checksOf(takesOverPlatform));
-  test('history: the SDK reads on Kafka what Java reads', checksOf(sameHistory));
+  test('history: the SDK reads on Kafka what Java reads', long('topics'), checksOf(sameHistory));
 
   // This test comes last, because it leaves brokers dead.
   test('move: a broker is killed in each step', long('topics'), checksOf(moveWithKills));

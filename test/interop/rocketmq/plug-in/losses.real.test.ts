@@ -1,5 +1,6 @@
 /** Each row provokes one way in which RocketMQ loses messages around its replication, and judges at a stock consumer's handler. */
 import { long } from '../../../support/long.ts';
+import { named } from '../../../support/named.ts';
 import type { GroundPlanner } from '../ground.ts';
 import { resolveBroker } from '../jars.ts';
 import { testRows } from '../row-tests.ts';
@@ -86,7 +87,7 @@ const pairWithOldFaults: GroundPlanner = async () => {
   });
 };
 
-/** Continuous integration runs these rows. The others are long. */
+/** Continuous integration runs these rows, one for each mechanism of loss. The others are long. */
 const ALWAYS_RUN = [
   BLOCKED_SUCCESSOR,
   UNCONFIRMED_RETRIES,
@@ -94,15 +95,13 @@ const ALWAYS_RUN = [
   UNCOPIED_TOPICS,
   TRUNCATED_TAIL,
   TAIL_AT_ORDERLY_STOP,
-  ...queuesBehind('files'),
   PROMOTED_IN_PADDING,
   STORED_DURING_POP,
   SHARED_CHECKPOINT_KEY,
   UNCONFIRMED_GROUP,
   OTHER_LIBRARIES,
-  REPLACED_IN_PADDING,
   LOST_EPOCHS,
-  ...FAULTY_SLAVE,
+  ...named(FAULTY_SLAVE, ['slave-with-changed-byte']),
 ].map(({ name }) => name);
 
 testRows(

@@ -4,12 +4,15 @@ import { must } from '../../../../src/core/primitives/assert.ts';
 import { sum } from '../../../../src/core/primitives/lists.ts';
 import { readOffsets } from '../../../../src/governance/brokers/rocketmq/requests.ts';
 import { eventually } from '../../../support/eventually.ts';
+import { longFile } from '../../../support/long.ts';
 import { BROKER_PORT, type Broker, connectToBroker } from '../broker.ts';
 import { CLIENT_IDC, type GroundPlan, type RocketmqGround } from '../ground.ts';
 import { pollux } from '../near/ground.ts';
 import { FOR_QUICK_CLIENTS, WITHOUT_PROBES } from '../pollux-tier.ts';
 import type { Findings } from '../row.ts';
 import { testRows } from '../row-tests.ts';
+
+longFile('rocketmq');
 
 /** Every broker has a topic with the name of its set. */
 const SET = 'set-a';
