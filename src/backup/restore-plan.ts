@@ -19,6 +19,7 @@ import { notGivenBack } from '../core/state/groups/releases.ts';
 import { settingsOf } from '../core/state/groups/settings.ts';
 import { highestEpoch } from '../core/state/queries.ts';
 import type { BrokerSet } from '../core/state/rocketmq/broker-set-state.ts';
+import { hostsToRestore } from '../core/state/rocketmq/inherited-hosts.ts';
 import { runningRotation } from '../core/state/rotations/report-queries.ts';
 import { TIER_RULE } from '../core/state/site-moves/drill-state.ts';
 import type {
@@ -49,6 +50,7 @@ export const RESTORE_COMMAND_TYPES = [
   'group.set',
   'group.noteLostUsers',
   'brokerSet.setPolicy',
+  'brokerSet.inheritHost',
   'topic.add',
   'topic.set',
   'consumerGroup.add',
@@ -287,6 +289,19 @@ function* brokerSets({ saved, held, author }: Sides): Generator<Item> {
       },
     };
   }
+}
+
+/** In the same tier, a missing host was removed on purpose. */
+function* brokerHosts({ saved, held }: Sides): Generator<Item> {
+  if (saved.tierId === held.tierId) return;
+  for (const { name, address, host } of hostsToRestore(saved))
+    yield {
+      kind: "broker's host",
+      name: `${host} of ${name}`,
+      saved: host,
+      held: held.inheritedHosts.get(name)?.find((one) => one.address === address && one.host === host)?.host,
+      add: { type: 'brokerSet.inheritHost', name, address, host },
+    };
 }
 
 function* itemsOf<Key extends string, Value>(
@@ -601,6 +616,7 @@ const ITEM_SOURCES = [
   readers,
   lostUsers,
   brokerSets,
+  brokerHosts,
   brakes,
   consumerGroups,
   undeclaredGroups,

@@ -6,15 +6,17 @@ import { consumerGroupName, nodeName, topicName } from '../../src/core/primitive
 import { LIMITS } from '../../src/core/primitives/limits.ts';
 import { withApprovedGrants } from '../../src/core/state/applications/approved-grants.ts';
 import { restoreSnapshot } from '../../src/core/state/snapshot.ts';
-import { BASE_LEVEL } from '../../src/core/state/state-parts.ts';
+import { BASE_LEVEL, FEATURE_LEVEL } from '../../src/core/state/state-parts.ts';
 import { applicationOf } from '../core/state/applications/application-fixture.ts';
 import {
+  addressOf,
   applyId,
   BROKER_A,
   declaredTopic,
   elect,
   IDC_A,
   registerBroker,
+  registration,
 } from '../core/state/broker-set-fixture.ts';
 import { encodeSnapshot } from '../core/state/encoded-state.ts';
 import { addGroup, addTopic, bootstrap, currentMaster, Ledger, MAIN, ORDERS } from '../core/state/ledger.ts';
@@ -345,4 +347,18 @@ test('a new tier knows the users that a failover has lost', () => {
   const tier = founded();
   restore(backupOf(lost), tier);
   assert.deepEqual(tier.store.groups.get(ORDERS)?.lostUsers, ['shop']);
+});
+
+test('a new tier inherits the hosts of brokers outside its ranges, also from a backup of 0.6.0', () => {
+  const address = addressOf(1);
+  const stored = { type: 'brokerSet.inheritHost', name: BROKER_A, address, host: '10.9.0.1' } as const;
+  for (const [lost, host] of [
+    [new Ledger(FEATURE_LEVEL).accept(bootstrap, stored), stored.host],
+    [new Ledger(BASE_LEVEL).accept(bootstrap, registration(1)), address.split(':')[0]],
+  ] as const) {
+    const tier = founded(FEATURE_LEVEL);
+    assert.deepEqual(restore(backupOf(lost), tier), ["add broker's host"]);
+    assert.deepEqual([...tier.store.inheritedHosts], [[BROKER_A, [{ address, host }]]]);
+    assert.deepEqual(restore(backupOf(lost), tier), []);
+  }
 });

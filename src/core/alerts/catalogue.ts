@@ -885,7 +885,8 @@ export const ALERTS = {
     subjects: ['node'],
     meaning:
       'In the last two minutes, the node or a RocketMQ master has refused a host that acted as a broker',
-    remedy: 'If the host that the alert names runs a broker of yours, add it to `rocketmq.brokerRanges`.',
+    remedy:
+      'If the host runs a broker of yours, change the setting that the alert names. Usually that is `rocketmq.brokerRanges`.',
     page: 'guides/rocketmq-security.md',
   },
   certificateExpires: {

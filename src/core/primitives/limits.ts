@@ -138,8 +138,8 @@ export const LIMITS = {
   sealedReaderCharacters: 2_048,
   /** RocketMQ: brokers that one set may have. */
   brokersPerSet: 32,
-  /** The hosts from which a node has last admitted one RocketMQ broker. A NAT gateway can use several addresses. */
-  hostsPerBroker: 8,
+  /** The stored hosts outside `rocketmq.brokerRanges` of one broker set. */
+  inheritedHostsPerSet: 128,
   /** RocketMQ brokers whose liveness a node tracks, and brokers per report to another node. */
   brokersTracked: 20_000,
   brokersSeenAtOnce: 500,

@@ -6,19 +6,20 @@ import { RESPONSE } from '../wire/codes.ts';
 import { failure, type RemotingAnswer } from './answer.ts';
 import { notCurrent, propose } from './asking.ts';
 import type { NowOrLater, RemotingCall, RocketmqListenerView } from './command.ts';
+import { textIn } from './names.ts';
 import type { RocketmqListenerPorts } from './ports.ts';
 import { type Sender, senderOf } from './senders.ts';
-import { isSignedAsBroker } from './signatures.ts';
+import { brokerSecretOf, isSignedWith } from './signatures.ts';
 
 type Ports = Pick<RocketmqListenerPorts, 'mayJoin' | 'onRefusedHost'>;
 
-const keyOf = ({ name, address }: Sender, host: string): string => `${name} ${address} ${host}`;
+const KEY_DIGEST = /^[\da-f]{64}$/;
 
 export class Admission {
   readonly #listener: RocketmqListenerView;
   readonly #ports: Ports;
-  /** The brokers' hosts that this node has met during the upgrade from 0.6.0, until they are committed. */
-  readonly #toInherit = new BoundedMap<string, 'waiting' | 'proposed'>(LIMITS.brokersTracked);
+  /** The addresses of the brokers whose hosts this node is committing, or has failed to commit for a limit. */
+  readonly #inheriting = new BoundedMap<string, true>(LIMITS.brokersTracked);
 
   constructor(listener: RocketmqListenerView, ports: Ports) {
     this.#listener = listener;
@@ -38,7 +39,8 @@ export class Admission {
     const sender = senderOf(request, nodeApi.state());
     if (sender === null) return run();
     const objection = this.#objection(sender, channel.host);
-    if (objection !== null && !isSignedAsBroker(options.signatures, request)) {
+    const secret = brokerSecretOf(options.signatures, request);
+    if (objection !== null && (secret === null || !isSignedWith(request, secret))) {
       // A node that is behind may not know the broker yet, or the tier's feature level.
       if (!gate.isCurrent())
         return gate
@@ -49,40 +51,38 @@ export class Admission {
         return failure(RESPONSE.noPermission, `${options.self} refused ${channel.host}: ${objection}`);
       }
     }
-    hosts.noteHost(sender, channel);
-    this.#inherit(sender, channel.host);
+    if (sender.isPeriodic) {
+      hosts.noteContact(sender, channel, KEY_DIGEST.exec(textIn(request.fields, 'keyDigest'))?.[0] ?? null);
+      // A broker with an account needs no stored host, and must lose its access with that account.
+      if (secret === null && this.#isWorthStoring(sender, channel.host)) this.#inherit(sender, channel.host);
+    }
     return run();
   }
 
   /** Why the host may not send this request, and what to do about that. Null if it may. */
   #objection(sender: Sender, host: string): string | null {
     const { hosts } = this.#listener;
-    const { name, address, action } = sender;
-    if (hosts.hostsOf(sender).includes(host) || this.#toInherit.has(keyOf(sender, host))) return null;
+    const { name, address } = sender;
+    if (hosts.hostsOf(sender).includes(host)) return null;
     if (!this.#ports.mayJoin(host) && !hosts.isHostOfSet(name, host))
       return `it is no host of broker set ${name}. If it is a broker's host or NAT gateway, add it to rocketmq.brokerRanges on every node`;
-    if (!hosts.isKnown(sender)) return null;
-    if (action !== null) return `only the host of broker ${address} of ${name} may ${action}`;
-    return hosts.isHeardDirectly(sender)
-      ? `it claims to be broker ${address} of ${name}, which is running at that address. Correct its brokerIP1`
-      : null;
+    const liveHost = hosts.isKnown(sender) ? hosts.liveHostOf(sender) : null;
+    if (liveHost === null) return null;
+    return `it acts as broker ${address} of ${name}, which is connected from ${liveHost}. If it is another broker, correct its brokerIP1. If it is the same one, list the nodes' own addresses in its namesrvAddr and controllerAddr`;
   }
 
-  /** The tier has to store these hosts, because it forgets a broker with a fixed role when that broker stops. */
-  #inherit(sender: Sender, host: string): void {
+  /** A known broker outside the ranges would be refused after its own restart, or behind NAT after this node's. */
+  #isWorthStoring(sender: Sender, host: string): boolean {
     const { nodeApi, gate, hosts } = this.#listener;
-    const key = keyOf(sender, host);
-    if (admitsEveryHost(nodeApi.state())) {
-      if (gate.isCurrent() && hosts.isKnown(sender) && !this.#ports.mayJoin(host))
-        this.#toInherit.set(key, 'waiting');
-      return;
-    }
-    if (this.#toInherit.get(key) !== 'waiting') return;
-    this.#toInherit.set(key, 'proposed');
-    const { name, address } = sender;
+    if (this.#ports.mayJoin(host) || admitsEveryHost(nodeApi.state()) || !gate.isCurrent()) return false;
+    return hosts.isKnown(sender) && !hosts.storedHostsOf(sender).includes(host);
+  }
+
+  #inherit({ name, address }: Sender, host: string): void {
+    if (this.#inheriting.has(address)) return;
+    this.#inheriting.set(address, true);
     void propose(this.#listener, { type: 'brokerSet.inheritHost', name, address, host }).then((done) => {
-      if (done.ok || done.refusal.code === 'limitReached') this.#toInherit.delete(key);
-      else this.#toInherit.set(key, 'waiting');
+      if (done.ok || done.refusal.code !== 'limitReached') this.#inheriting.delete(address);
     });
   }
 }

@@ -1,41 +1,39 @@
 /**
- * The hosts from which this node accepts the requests of each broker. They are the hosts in the broker's own addresses, and
- * those from which an admitted broker has really connected. The two differ behind NAT, and for a broker with a host name.
+ * The hosts from which this node accepts the requests of each broker: those in the broker's own addresses, those that the tier
+ * has stored, and the one from which the broker last connected. That one differs behind NAT, and for a broker with a host name.
  */
 import { isIP, SocketAddress } from 'node:net';
 import { splitAddress } from '../../core/primitives/address.ts';
 import { BoundedMap } from '../../core/primitives/bounded-map.ts';
 import type { GroupName } from '../../core/primitives/identifiers.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
+import type { Broker } from '../../core/state/rocketmq/broker-set-state.ts';
 import type { RocketmqListenerPorts } from './ports.ts';
 
-/** A broker has an address setting for each of these services, so each may see it at another host, as behind a load balancer. */
-const SERVICES = ['nameServer', 'controller', 'rates'] as const;
-export type Service = (typeof SERVICES)[number];
+/**
+ * A broker's links to a node, each with the time after which it counts as silent. A link is one connection with periodic requests.
+ * A load balancer or a NAT gateway can show each link at another host.
+ */
+const SILENT_AFTER_MS = { nameServer: 65_000, controller: 5_000, plugIn: 5_000, rates: 5_000 } as const;
+export type Link = keyof typeof SILENT_AFTER_MS;
+const LINKS = Object.keys(SILENT_AFTER_MS) as readonly Link[];
 
-/** A broker that connects from its own address keeps other hosts out for this long, unless that connection closes. Each time exceeds the pause between its requests. */
-const EXCLUSIVE_MS: Readonly<Record<Service, number>> = {
-  nameServer: 65_000,
-  controller: 10_000,
-  rates: 10_000,
-};
+/** The links on which a broker talks to its controller. */
+export const controllerLinksOf = (broker: Broker | undefined): readonly Link[] =>
+  broker?.hasPlugIn ? ['controller', 'plugIn'] : ['controller'];
 
 export type BrokerAt = {
   readonly name: GroupName;
   /** The broker's address for clients. Empty if a request names no broker that has one. */
   readonly address: string;
-  readonly service: Service;
+  /** The links whose hosts count. */
+  readonly links: readonly Link[];
 };
 
 type Connection = { readonly host: string; isOpen(): boolean };
 
-type Seen = {
-  /** The newest host is the last. */
-  hosts: readonly string[];
-  /** The last request that the broker has sent from the host of its own address. */
-  direct?: { readonly atMs: number; readonly connection: Connection };
-  keyDigest?: string;
-};
+/** The last request on a link. */
+type Contact = { readonly connection: Connection; readonly atMs: number; readonly keyDigest: string | null };
 
 /** One spelling for each IP address, because Java and Node.js write IPv6 differently. Null for any other text. */
 export function canonicalHost(host: string): string | null {
@@ -47,30 +45,44 @@ export function canonicalHost(host: string): string | null {
 const hostOf = (address: string): string | null =>
   canonicalHost(address.includes(':') ? splitAddress(address).host : address);
 
-const keyOf = ({ service, name, address }: BrokerAt): string => `${service} ${name} ${address}`;
+type Addresses = Pick<Broker, 'address' | 'haAddress'>;
+
+/** The IP addresses in a broker's addresses for clients and for replication. */
+const ownHostsOf = (broker: Addresses | undefined): readonly string[] =>
+  [broker?.address, broker?.haAddress].flatMap((address) => hostOf(address ?? '') ?? []);
+
+const keyOf = ({ name, address }: BrokerAt, link: Link): string => `${link} ${name} ${address}`;
 
 type Ports = Pick<RocketmqListenerPorts, 'nodeApi' | 'clock'>;
 
 export class BrokerHosts {
   readonly #ports: Ports;
-  readonly #seen = new BoundedMap<string, Seen>(SERVICES.length * LIMITS.brokersTracked);
+  readonly #contacts = new BoundedMap<string, Contact>(LINKS.length * LIMITS.brokersTracked);
 
   constructor(ports: Ports) {
     this.#ports = ports;
   }
 
   isKnown(broker: BrokerAt): boolean {
-    return this.#addressesOf(broker).length > 0;
+    return this.#controlled(broker) !== undefined || this.#registered(broker) !== undefined;
+  }
+
+  /** The hosts that remain when the broker stops, and when this node restarts. */
+  storedHostsOf(broker: BrokerAt): readonly string[] {
+    const inherited = (this.#ports.nodeApi.state().inheritedHosts.get(broker.name) ?? [])
+      .filter(({ address }) => address === broker.address)
+      .flatMap(({ host }) => canonicalHost(host) ?? []);
+    return [...ownHostsOf(this.#controlled(broker)), ...inherited];
   }
 
   hostsOf(broker: BrokerAt): readonly string[] {
-    const inherited = (this.#ports.nodeApi.state().inheritedHosts.get(broker.name) ?? [])
-      .filter(({ address }) => address === broker.address)
-      .map(({ host }) => host);
-    const addresses = this.#addressesOf(broker);
-    const own = addresses.flatMap((address) => hostOf(address) ?? []);
-    const seen = addresses.length > 0 ? (this.#seen.get(keyOf(broker))?.hosts ?? []) : [];
-    return [...new Set([...own, ...seen, ...inherited])];
+    const contacts = this.isKnown(broker)
+      ? broker.links.flatMap((link) => this.#contact(broker, link) ?? [])
+      : [];
+    const connected = contacts.map(({ connection }) => connection.host);
+    return [
+      ...new Set([...this.storedHostsOf(broker), ...ownHostsOf(this.#registered(broker)), ...connected]),
+    ];
   }
 
   isHostOfSet(name: GroupName, host: string): boolean {
@@ -80,45 +92,43 @@ export class BrokerHosts {
       ...brokers.map(({ address }) => address),
       ...(namedSets.get(name)?.addresses.values() ?? []),
     ];
-    return addresses.some((address) =>
-      SERVICES.some((service) => this.hostsOf({ name, address, service }).includes(host)),
-    );
+    return addresses.some((address) => this.hostsOf({ name, address, links: LINKS }).includes(host));
   }
 
-  /** Whether the broker is running at its own address. A request from another host then cannot be the broker's. */
-  isHeardDirectly(broker: BrokerAt): boolean {
-    const direct = this.#seen.get(keyOf(broker))?.direct;
-    if (direct === undefined || !direct.connection.isOpen()) return false;
-    return this.#ports.clock.now().monotonicMs - direct.atMs < EXCLUSIVE_MS[broker.service];
+  /** The host from which the broker is sending requests. Null if its links are closed or silent. */
+  liveHostOf(broker: BrokerAt): string | null {
+    const nowMs = this.#ports.clock.now().monotonicMs;
+    for (const link of broker.links) {
+      const contact = this.#contact(broker, link);
+      if (contact?.connection.isOpen() === true && nowMs - contact.atMs < SILENT_AFTER_MS[link])
+        return contact.connection.host;
+    }
+    return null;
   }
 
-  /** Records the host of an admitted request. */
-  noteHost(broker: BrokerAt, connection: Connection): void {
-    const { host } = connection;
+  /** Records an admitted periodic request. */
+  noteContact(broker: BrokerAt, connection: Connection, keyDigest: string | null): void {
     if (broker.address === '' || broker.address.length > LIMITS.opaqueCharacters) return;
-    const seen = this.#seen.get(keyOf(broker)) ?? { hosts: [] };
-    seen.hosts = [...seen.hosts.filter((other) => other !== host), host].slice(-LIMITS.hostsPerBroker);
-    if (host === hostOf(broker.address))
-      seen.direct = { atMs: this.#ports.clock.now().monotonicMs, connection };
-    this.#seen.set(keyOf(broker), seen);
+    const atMs = this.#ports.clock.now().monotonicMs;
+    for (const link of broker.links) this.#contacts.set(keyOf(broker, link), { connection, atMs, keyDigest });
   }
 
   /** With the key of that digest, a slave proves itself to a master that sees it at another host than the nodes do. */
-  noteKeyDigest(broker: BrokerAt, keyDigest: string): void {
-    const seen = this.#seen.get(keyOf(broker));
-    if (seen !== undefined) seen.keyDigest = keyDigest;
-  }
-
   keyDigestOf(broker: BrokerAt): string | null {
-    return this.#seen.get(keyOf(broker))?.keyDigest ?? null;
+    return this.#contact(broker, 'plugIn')?.keyDigest ?? null;
   }
 
-  /** The broker's addresses for clients and for replication. Empty if the tier does not know the broker. */
-  #addressesOf({ name, address }: BrokerAt): readonly string[] {
-    const { brokerSets, registrations } = this.#ports.nodeApi.state();
-    const known =
-      [...(brokerSets.get(name)?.brokers.values() ?? [])].find((broker) => broker.address === address) ??
-      (registrations.get(address)?.name === name ? registrations.get(address) : undefined);
-    return known === undefined || address === '' ? [] : [address, known.haAddress ?? ''];
+  #contact(broker: BrokerAt, link: Link): Contact | undefined {
+    return this.#contacts.get(keyOf(broker, link));
+  }
+
+  #controlled({ name, address }: BrokerAt): Addresses | undefined {
+    const brokers = this.#ports.nodeApi.state().brokerSets.get(name)?.brokers.values() ?? [];
+    return address === '' ? undefined : [...brokers].find((broker) => broker.address === address);
+  }
+
+  #registered({ name, address }: BrokerAt): Addresses | undefined {
+    const registration = this.#ports.nodeApi.state().registrations.get(address);
+    return registration?.name === name ? registration : undefined;
   }
 }

@@ -23,7 +23,7 @@ export const permissionOf = ({ code, fields }: RemotingCommand): Permission =>
     ? 'register'
     : (PERMISSION_OF_CODE.get(code) ?? 'administer');
 
-function isSignedWith({ fields, body }: RemotingCommand, secretKey: string): boolean {
+export function isSignedWith({ fields, body }: RemotingCommand, secretKey: string): boolean {
   const presented = Buffer.from(fields.get(SIGNATURE_FIELD) ?? '');
   const fits = (signedFields: ReadonlyMap<string, string>): boolean => {
     const expected = Buffer.from(signatureOf(signedFields, body, secretKey));
@@ -33,14 +33,13 @@ function isSignedWith({ fields, body }: RemotingCommand, secretKey: string): boo
   return fits(fields) || fits(new Map([...fields].filter(([name]) => !ZONE_FIELDS.includes(name))));
 }
 
-/** Whether an account that may register brokers has signed the request, also if brokers need no signature. */
-export function isSignedAsBroker(
+/** The secret key of the account that the request names, if that account may register brokers. */
+export function brokerSecretOf(
   settings: SignatureSettings | null | undefined,
-  request: RemotingCommand,
-): boolean {
-  const account = settings?.accounts.get(request.fields.get(ACCESS_KEY_FIELD) ?? '');
-  if (account === undefined) return false;
-  return hasPermission(account.role, 'register') && isSignedWith(request, account.secretKey);
+  { fields }: RemotingCommand,
+): string | null {
+  const account = settings?.accounts.get(fields.get(ACCESS_KEY_FIELD) ?? '');
+  return account !== undefined && hasPermission(account.role, 'register') ? account.secretKey : null;
 }
 
 /** Returns the access key of the request's account, or null if the request needs none. */

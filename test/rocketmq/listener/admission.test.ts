@@ -1,7 +1,6 @@
 /** Which hosts may act as which broker. Each host is a loopback address. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
-import { groupName } from '../../../src/core/primitives/identifiers.ts';
 import { accepted } from '../../../src/core/primitives/refusal.ts';
 import { BASE_LEVEL, FEATURE_LEVEL } from '../../../src/core/state/state-parts.ts';
 import { canonicalHost } from '../../../src/rocketmq/listener/broker-hosts.ts';
@@ -57,9 +56,15 @@ const alter = (caller: BrokerCaller) =>
 const poll = ({ client }: BrokerCaller, more = {}) =>
   client.ask(REQUEST.getReplicationState, { fields: { brokerName: 'set-a', brokerId: 1, ...more } });
 
+function heartbeat({ client, place }: BrokerCaller) {
+  const names = { clusterName: 'C', brokerName: 'set-a', brokerAddr: place.address };
+  return client.ask(REQUEST.brokerHeartbeat, { fields: { ...names, brokerId: 1, polluxPlugIn: true } });
+}
+
 async function join(caller: BrokerCaller): Promise<void> {
   await caller.registerToController(await caller.applyForId());
   assert.equal(await codeOf(caller.register()), ADMITTED);
+  await heartbeat(caller);
 }
 
 test('a host outside the ranges joins no set, and sends no request of a broker', async (t) => {
@@ -96,6 +101,7 @@ test('a host in the ranges cannot act as a running broker, not even as a member 
   const { callerAt } = await open(t);
   const broker = await callerAt(BROKER);
   await join(broker);
+  await poll(broker);
   await (await callerAt(NEIGHBOUR)).applyForId();
   for (const host of [NEIGHBOUR, GATEWAY]) {
     const other = await callerAt(host, broker.place.address);
@@ -126,21 +132,42 @@ for (const address of ['192.0.2.7:10911', 'broker-a-0.brokers.example:10911'])
     await join(await callerAt(GATEWAY, address));
     const restarted = await open(t, node);
     const moved = await restarted.callerAt(NEIGHBOUR, address);
-    assert.equal(await codeOf(alter(moved)), REFUSED);
+    assert.equal(await codeOf(heartbeat(moved)), ADMITTED);
     const keyDigest = 'a'.repeat(64);
     const { fields } = await poll(moved, { keyDigest });
     assert.ok(fields.get('admittedHosts')?.split(',').includes(`1=${NEIGHBOUR}`));
     assert.equal(fields.get('keyDigests'), `1=${keyDigest}`);
     assert.notEqual(await codeOf(alter(moved)), REFUSED);
+    const former = await restarted.callerAt(GATEWAY, address);
+    for (const ask of [heartbeat, poll, alter]) assert.equal(await codeOf(ask(former)), REFUSED);
+    assert.equal(await codeOf(moved.unregister()), ADMITTED);
   });
 
-test('a broker may reach the name server through a load balancer, and the controller directly', async (t) => {
+test('a host that has stood in for a silent broker loses its rights when that broker returns', async (t) => {
   const { callerAt } = await open(t);
+  const before = await callerAt(BROKER);
+  await join(before);
+  before.client.close();
+  const other = await callerAt(NEIGHBOUR, before.place.address);
+  await eventually('it is heard', async () => (await codeOf(heartbeat(other))) === ADMITTED);
+  const returned = await callerAt(BROKER);
+  await heartbeat(returned);
+  assert.equal(await codeOf(alter(other)), REFUSED);
+  assert.equal((await poll(returned)).fields.get('admittedHosts'), `1=${BROKER}`);
+});
+
+test("a broker may send its periodic requests through a load balancer, and the others to a node's own address", async (t) => {
+  const { refusals, callerAt } = await open(t);
   const direct = await callerAt(BROKER);
-  await direct.applyForId();
   const balanced = await callerAt(GATEWAY, direct.place.address);
-  assert.equal(await codeOf(balanced.register()), ADMITTED);
-  assert.equal(await codeOf(alter(balanced)), REFUSED);
+  await direct.registerToController(await direct.applyForId());
+  await heartbeat(balanced);
+  await direct.elect(1);
+  await heartbeat(balanced);
+  await balanced.register();
+  await poll(balanced);
+  for (const caller of [direct, balanced]) await alter(caller);
+  assert.deepEqual(refusals, []);
 });
 
 test("a broker's account joins from any host, and a client's does not", async (t) => {
@@ -171,13 +198,13 @@ test('an upgraded tier keeps the hosts of its brokers, also while they are stopp
   await join(broker);
   const fixed = await callerAt('127.0.2.2', undefined, 'set-b');
   await fixed.register();
-  await fixed.register();
   assert.equal(node.state().inheritedHosts.size, 0);
 
   node.store.featureLevel = FEATURE_LEVEL;
-  assert.equal(await codeOf(poll(broker)), ADMITTED);
-  assert.equal(await codeOf(fixed.unregister()), ADMITTED);
+  assert.equal(await codeOf(heartbeat(broker)), ADMITTED);
+  await fixed.register();
   await eventually('both hosts are stored', () => node.state().inheritedHosts.size === 2);
+  assert.equal(await codeOf(fixed.unregister()), ADMITTED);
   const restarted = await open(t, node);
   const returned = await restarted.callerAt(OUTSIDE, broker.place.address);
   assert.equal(await codeOf(poll(returned)), ADMITTED);
@@ -188,11 +215,27 @@ test('an upgraded tier keeps the hosts of its brokers, also while they are stopp
   assert.equal(await codeOf((await restarted.callerAt('127.0.2.2')).register({ brokerId: 2 })), REFUSED);
   assert.equal(await codeOf((await restarted.callerAt('127.0.2.3')).register({ brokerId: 2 })), REFUSED);
 
-  await returned.unregister();
-  const name = groupName('set-a');
-  const command = { type: 'brokerSet.clean', name, brokerIds: null, by: 'test', wallMs: 1 } as const;
-  assert.ok((await node.submit({ type: 'propose', command, untilApplied: true })).ok);
-  assert.equal(await codeOf(returned.registerToController(1)), REFUSED);
+  const retired = await restarted.callerAt('127.0.2.2', undefined, 'set-b');
+  const operator = await restarted.callerAt(BROKER);
+  for (const caller of [returned, retired]) {
+    await caller.unregister();
+    const fields = { brokerName: caller.place.name, isCleanLivingBroker: true };
+    assert.equal(await codeOf(operator.client.ask(REQUEST.cleanBrokerData, { fields })), ADMITTED);
+    assert.equal(await codeOf(caller.register()), REFUSED);
+  }
+});
+
+test('a broker that moves gives its former host up', async (t) => {
+  const { node, callerAt } = await open(t, nodeAt(BASE_LEVEL));
+  const former = await callerAt(OUTSIDE, '192.0.2.7:10911');
+  await join(former);
+  node.store.featureLevel = FEATURE_LEVEL;
+  await heartbeat(former);
+  await eventually('its host is stored', () => node.state().inheritedHosts.size === 1);
+  await former.unregister();
+  const restarted = await open(t, node);
+  assert.equal(await codeOf((await restarted.callerAt(BROKER)).registerToController(1)), ADMITTED);
+  await assert.rejects((await restarted.callerAt(OUTSIDE)).applyForId(), /"code":16/);
 });
 
 test('a node that is behind admits no unknown host, whatever feature level it has reached', async (t) => {

@@ -61,6 +61,7 @@ export function changeBrokerSet(store: MutableMetadata, set: BrokerSet): void {
 
 export function removeBrokerSet(store: MutableMetadata, set: BrokerSet): void {
   store.brokerSets.delete(set.name);
+  store.inheritedHosts.delete(set.name);
   store.evacuatedSets.delete(set.key);
   reportRemoval(store, { group: set.key, isBrokerSet: true });
   if (!store.groups.has(set.key))

@@ -143,7 +143,7 @@ export const BROKER_SET_FIELDS = {
     written: (set) => ({ ...set, addresses: inNumberOrder(set.addresses) }),
     reservedBytes: LIMITS.registrationReservedBytes,
   }),
-  /** For each broker set, the hosts that stay admitted since the upgrade from 0.6.0. */
+  /** For each broker set, the hosts of its brokers that stay admitted although they are outside `rocketmq.brokerRanges`. */
   inheritedHosts: fromLevel(12, pairs(groupNameSchema, z.array(inheritedHostSchema))),
   /** For each topic, its queues on each broker set, sorted by set name. */
   topicQueues,

@@ -64,6 +64,7 @@ function brokerSetRegisterBroker(store: MutableMetadata, command: BrokerSetRegis
       field: 'brokerId',
     });
   }
+  if (kept.address !== address) forgetInheritedHosts(store, name, [kept.address]);
   changeBrokerSet(store, putBroker(store, set, { ...kept, address, site: site ?? kept.site }));
   if (set.master === brokerId) moveMasterId(store, name, address);
   return accepted(null);
@@ -130,7 +131,8 @@ type BrokerSetClean = Replicated<typeof brokerSetCleanSchema>;
 
 function brokerSetClean(store: MutableMetadata, command: BrokerSetClean): Result<null> {
   const found = requireBrokerSet(store, command.name);
-  if (!found.ok) return found;
+  // Of a set with fixed roles, only the inherited hosts can be removed.
+  if (!found.ok) return store.inheritedHosts.delete(command.name) ? accepted(null) : found;
   const set = found.value;
   const cleaned = new Set(command.brokerIds ?? set.brokers.keys());
   const unknown = [...cleaned].find((id) => !set.brokers.has(id));

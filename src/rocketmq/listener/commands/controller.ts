@@ -279,8 +279,10 @@ export const cleanBrokerData: ListenerCommand = {
     async ({ listener, channel, request: { fields } }: RemotingCall): Promise<RemotingAnswer> => {
       const name = brokerNameIn(textIn(fields, 'brokerName'));
       if (!name.ok) return refusalAnswer(name.refusal, {}, REFUSED);
-      const set = listener.nodeApi.state().brokerSets.get(name.value);
-      if (set === undefined) return failure(REFUSED, `no broker set ${name.value} is known`);
+      const { brokerSets, inheritedHosts } = listener.nodeApi.state();
+      const set = brokerSets.get(name.value);
+      if (set === undefined && !inheritedHosts.has(name.value))
+        return failure(REFUSED, `no broker set ${name.value} is known`);
       const idsText = textIn(fields, 'brokerControllerIdsToClean').trim();
       const brokerIds =
         idsText === ''
@@ -292,9 +294,9 @@ export const cleanBrokerData: ListenerCommand = {
       if (brokerIds?.some((id) => !Number.isSafeInteger(id) || id < 1) === true)
         return failure(REFUSED, 'brokerControllerIdsToClean are ids of brokers, separated by semicolons');
       const insists = flagIn(fields, 'isCleanLivingBroker') ?? false;
-      const why = insists ? null : whyNotClean(listener, set, brokerIds);
+      const why = insists || set === undefined ? null : whyNotClean(listener, set, brokerIds);
       if (why !== null) return failure(REFUSED, why);
-      const takesMaster = set.master !== null && (brokerIds?.includes(set.master) ?? true);
+      const takesMaster = set?.master != null && (brokerIds?.includes(set.master) ?? true);
       const done = await propose(listener, {
         type: 'brokerSet.clean',
         name: name.value,

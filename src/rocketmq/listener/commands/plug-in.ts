@@ -9,7 +9,7 @@ import { REQUEST, RESPONSE } from '../../wire/codes.ts';
 import { encodeSyncStateSet, faultIn } from '../../wire/messages/broker.ts';
 import { failure, success } from '../answer.ts';
 import { propose, whileCurrent } from '../asking.ts';
-import { type BrokerAt, canonicalHost } from '../broker-hosts.ts';
+import { type BrokerAt, canonicalHost, controllerLinksOf } from '../broker-hosts.ts';
 import type { ListenerCommand, RemotingCall } from '../command.ts';
 import { flagIn, textIn, wholeIn } from '../names.ts';
 
@@ -60,10 +60,10 @@ function slaveFactsOf(set: BrokerSet): { readonly brokersWithPlugIn: string; rea
   };
 }
 
-const atController = ({ name }: BrokerSet, { address }: Broker): BrokerAt => ({
+const atController = ({ name }: BrokerSet, broker: Broker): BrokerAt => ({
   name,
-  address,
-  service: 'controller',
+  address: broker.address,
+  links: controllerLinksOf(broker),
 });
 
 /** What a master admits at its replication port: lists such as `2=10.1.0.7,2=10.9.0.1,3=10.2.0.7`. */
@@ -83,11 +83,13 @@ function admittedSlavesOf(
 
 const REPORTED_HOSTS = 8;
 
-/** Records what a plug-in's poll says: the digest of its key, and the hosts that it has refused at its replication port. */
-function notePoll({ listener, request: { fields } }: RemotingCall, set: BrokerSet, broker: Broker): void {
-  const keyDigest = textIn(fields, 'keyDigest');
-  if (/^[\da-f]{64}$/.test(keyDigest)) listener.hosts.noteKeyDigest(atController(set, broker), keyDigest);
-  const why = `it connected to the replication port of ${broker.address}, but is no slave of ${set.name}. If it is a slave's NAT gateway, give that slave this release's plug-in`;
+/** Passes on the hosts that a master has refused at its replication port. */
+function noteRefusedHosts(
+  { listener, request: { fields } }: RemotingCall,
+  set: BrokerSet,
+  master: Broker,
+): void {
+  const why = `it connected to the replication port of ${master.address}, but is no slave of ${set.name}. If it is a slave's second address, make it that slave's brokerIP2. If it is a slave's NAT gateway, give that slave this release's plug-in`;
   for (const text of textIn(fields, 'refusedHosts').split(',', REPORTED_HOSTS)) {
     const host = canonicalHost(text);
     if (host !== null) listener.onRefusedHost(host, why);
@@ -111,7 +113,7 @@ export const getReplicationState: ListenerCommand = {
         RESPONSE.controllerBrokerMetadataNotExist,
         'no broker with that brokerName and brokerId is known',
       );
-    notePoll(call, set, broker);
+    noteRefusedHosts(call, set, broker);
     const isSlave = set.master !== null && set.master !== broker.id;
     const master = isSlave ? masterAddressesOf(state, set.name, broker.address) : null;
     const answer = {

@@ -37,7 +37,7 @@ export const deleteTopic: ListenerCommand = {
 function isFromBroker({ listener, channel }: RemotingCall): boolean {
   if (listener.knownBrokers.isOfBroker(channel.id)) return true;
   return [...listener.nodeApi.state().registrations.values()].some(({ name, address }) =>
-    listener.hosts.hostsOf({ name, address, service: 'nameServer' }).includes(channel.host),
+    listener.hosts.hostsOf({ name, address, links: ['nameServer'] }).includes(channel.host),
   );
 }
 
