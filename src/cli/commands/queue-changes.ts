@@ -227,7 +227,7 @@ export const topicMove: Subcommand = (register) =>
   );
 
 async function drainSet(invocation: Invocation, from: string, options: MoveOptions): Promise<Outcome> {
-  const { client, cluster, progress } = invocation;
+  const { client, cluster } = invocation;
   const list = orFail(await client.call('rocketmqClusterTopics', { parameters: { cluster } }));
   if (list.leftOff > 0)
     return failed(
@@ -235,9 +235,6 @@ async function drainSet(invocation: Invocation, from: string, options: MoveOptio
       `cluster ${cluster} has too many topics to list; move them with 'pollux topic move'`,
     );
   const topics = list.topics.filter(({ queues }) => queues.some(({ set }) => set === from));
-  progress.note(
-    `retry and dead-letter topics stay on ${from}; check their backlog before you stop its brokers`,
-  );
   return changeQueues(
     invocation,
     topics.map(({ name }) => name),

@@ -64,6 +64,8 @@ export type PlaceFacts = {
 
 export type SetFacts = PlaceFacts &
   Pick<SetTask, 'cluster' | 'set' | 'masterAddress' | 'slaveAddresses'> & {
+    /** Null for a set with fixed roles. */
+    readonly masterEpoch: number | null;
     readonly writeQueues: number;
     readonly isStatic: boolean;
     /** The consumer groups that read this topic with the SDK, through RocketMQ's gRPC proxies. */

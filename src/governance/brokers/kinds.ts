@@ -5,6 +5,7 @@ import type { BrokerHost } from './host.ts';
 import { type KafkaCaches, openKafka } from './kafka/broker.ts';
 import type { TopicBroker } from './port.ts';
 import { openRocketmq } from './rocketmq/broker.ts';
+import type { PendingCheck } from './rocketmq/pending/orders.ts';
 import type { SetKeeper } from './rocketmq/side.ts';
 import type { SearchPace } from './search-pace.ts';
 import { openStreams } from './streams/broker.ts';
@@ -15,11 +16,12 @@ export type RequestHost = BrokerHost & {
   readonly findInTail: TailFinder;
   readonly kafkaCaches: KafkaCaches;
   readonly setKeeper: SetKeeper;
+  readonly checkPending: PendingCheck;
 };
 
 const OPENERS: Readonly<Record<BrokerKind, (host: RequestHost) => TopicBroker>> = {
   streams: (host) => openStreams(host, host.pace, host.findInTail),
-  rocketmq: (host) => openRocketmq(host, host.pace, host.setKeeper),
+  rocketmq: (host) => openRocketmq(host, host.pace, host.setKeeper, host.checkPending),
   kafka: (host) => openKafka(host, host.pace, host.kafkaCaches),
 };
 

@@ -20,14 +20,7 @@ import type { CancelOrder, Counted, ResendOrder } from '../topics/messages/views
 import type { ReplicaLayout } from '../topics/replica-layout.ts';
 import type { Reposition, Repositioned } from '../topics/reposition.ts';
 import type { Aged, Sample } from '../topics/samples.ts';
-import type {
-  ClosingPlan,
-  ClosingPurpose,
-  DelayLevelEnds,
-  EndOffsets,
-  Remainder,
-  Side,
-} from '../topics/sides.ts';
+import type { ClosingPlan, ClosingPurpose, EndOffsets, Remainder, Side } from '../topics/sides.ts';
 import type { Attempt, ProbeWork } from './probe-attempt.ts';
 import type { Searcher } from './search-step.ts';
 import type { Batch, BatchStored, QueueTail, Replay, TailOrder } from './send-and-tail.ts';
@@ -58,11 +51,6 @@ export const EXTERNAL_LIMITS = {
   restMs: { perTopic: 100, perGroup: 10 },
   /** For how many queues of one topic a sample fetches the oldest unread message, to find the backlog's age. */
   agesPerTopic: 32,
-  /**
-   * How long RocketMQ's offsets must show no backlog before a move trusts them. They do not show a popped,
-   * unacknowledged message until the SDK's invisible time of 20 s has passed and the broker has revived the message.
-   */
-  popSettleMs: 45_000,
   /**
    * How long writes may still arrive after a RocketMQ topic is made read-only. Brokers still store them. Producers and
    * proxies stop only when they refresh their route, by default within 30 s.
@@ -198,9 +186,9 @@ export type TopicBroker = Searcher & {
   keepClosed(closing: Closing): Promise<Result<ClosingCheck>>;
   /**
    * Finds what the consumer groups still have to read on this side of a move. With `upTo`, only the messages before
-   * these offsets count. `delayedUpTo` limits the messages with a delay level in the same way.
+   * these offsets count. `areWritesOver` says that `closeDelayMs` has passed since the side was closed.
    */
-  remainder(side: Side, upTo?: EndOffsets, delayedUpTo?: DelayLevelEnds): Promise<Result<Remainder>>;
+  remainder(side: Side, upTo?: EndOffsets, areWritesOver?: boolean): Promise<Result<Remainder>>;
   /**
    * Deletes the messages on the old side of a move once all consumer groups have finished them. Only a kind of broker
    * without its own retention implements this.

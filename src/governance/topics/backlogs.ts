@@ -101,7 +101,8 @@ function droppedOf(consumers: readonly ConsumerReading[]): number {
 /**
  * Builds one row for each topic of each reading. If two readings have the same topic and holder, the later reading is
  * used. A consumer group that exists on only some of a topic's Redis masters is listed for all of them, as having read
- * nothing on the others. A retry topic is listed only while it has a backlog, or if the query names it.
+ * nothing on the others. A retry topic is listed only while it has a backlog, if the query names it, or if its consumer
+ * group has dead letters on a broker set and no other row there.
  */
 export function backlogRows(
   readings: readonly Reading[],
@@ -113,11 +114,14 @@ export function backlogRows(
   const owners = new Map(declarations.map(({ cluster, name, owner }) => [`${cluster}/${name}`, owner]));
   const parts = new Map<string, readonly [Reading, TopicReading]>();
   const namesOfTopic = new Map<string, string[]>();
+  const listed = new Set<string>();
   for (const reading of readings)
     for (const one of reading.topics) {
       parts.set(`${reading.kind} ${reading.group} ${one.topic}`, [reading, one]);
-      for (const { consumerGroup } of one.consumers)
+      for (const { consumerGroup } of one.consumers) {
         pushTo(namesOfTopic, `${reading.kind} ${one.topic}`, consumerGroup);
+        if (!one.topic.startsWith(RETRY_PREFIX)) listed.add(`${reading.group} ${consumerGroup}`);
+      }
     }
   return [...parts.values()].flatMap(
     ([{ kind, cluster, group, atMs }, { topic, consumers, heldQueues, storage }]) => {
@@ -148,7 +152,10 @@ export function backlogRows(
       const isQuietRetry =
         topic !== query.topic &&
         topic.startsWith(RETRY_PREFIX) &&
-        consumerGroups.every(({ unread, pending }) => unread + pending === 0);
+        consumerGroups.every(
+          ({ consumerGroup, unread, pending, deadLetters }) =>
+            unread + pending === 0 && (deadLetters === 0 || listed.has(`${group} ${consumerGroup}`)),
+        );
       if (isQuietRetry || (query.consumerGroup !== undefined && consumerGroups.length === 0)) return [];
       return {
         ...RELEASED_KINDS[kind],

@@ -81,6 +81,27 @@ export const GOVERNANCE_LIMITS = {
   changesAtOnce: 16,
   /** A request for what a change waits for waits this long for a round that is under way. */
   roundWaitMs: 3_000,
+  /** How a change of queues reads the queues that a RocketMQ topic shares with others. */
+  sweep: {
+    recordsPerRound: 128,
+    bytesPerRound: 16 * 1024 * 1024,
+    entriesPerRequest: 1_024,
+    /** So many entries of a consume queue cost the broker as much as one record. */
+    entriesPerRecord: 64,
+    /** A queue is not read further while so many of the topic's records are pending in it. */
+    foundPerQueue: 1_000,
+    /** The unread ranges of one queue. A further one is joined to the last, so some records are read twice. */
+    ranges: 8,
+    /** The pairs of a topic and a broker set whose progress a node remembers. */
+    watches: 4_096,
+    /** A timer counts as pending for this long after it was due, because the wheel works in whole seconds. */
+    dueSlackMs: 3_000,
+  },
+  /**
+   * The longest time for which a POP consumer hides a message. The SDK asks for 20 s. For any other client, RocketMQ's
+   * proxy allows 12 h by default.
+   */
+  popInvisibleMs: { sdk: 60_000, any: 12 * 3_600_000 },
   /** Results cached on one node. The oldest is evicted first. */
   results: 20_000,
   /**

@@ -60,9 +60,6 @@ export type ClosingPlan = { readonly obstacle: string | null; readonly warnings:
 /** The end offset of each queue. */
 export type EndOffsets = ReadonlyMap<number, number>;
 
-/** For each RocketMQ broker set, the end offset of each delay level. All topics of a set share those levels. */
-export type DelayLevelEnds = ReadonlyMap<string, readonly number[]>;
-
 /** What the consumer groups still have to read on a side that is closed to writes. */
 export type Remainder = {
   /** The consumer groups that have not yet acknowledged all messages on this side. */
@@ -70,7 +67,6 @@ export type Remainder = {
   /** The reasons why this side cannot be taken out of the topic's route yet, as texts for operators. */
   readonly obstacles: readonly string[];
   readonly ends?: EndOffsets;
-  readonly delayEnds?: DelayLevelEnds;
   /**
    * How long a consumer group's backlog has to stay empty before it is certain that no further message will reach the
    * group here.
@@ -92,14 +88,12 @@ export type QueueOffsets = {
 };
 
 /**
- * Computes what is left to read on a side on RocketMQ or Kafka, from the offsets. `holding` lists the consumer groups
- * whose members hold unacknowledged messages that the offsets do not show. If `upTo` is given, only the messages before
- * those offsets count.
+ * Computes what is left to read on a side on RocketMQ or Kafka, from the offsets. If `upTo` is given, only the messages
+ * before those offsets count.
  */
 export function remainderOf(
   side: Side,
   queues: readonly QueueOffsets[],
-  holding: readonly string[],
   upTo: EndOffsets | undefined,
 ): Omit<Remainder, 'settleMs' | 'closeDelayMs'> {
   const name = side.queues.map(({ group }) => keyParts(group).group).join();
@@ -114,9 +108,8 @@ export function remainderOf(
       return { consumerGroup, text };
     }),
   );
-  const unfinished = side.readers.filter(
-    (group) =>
-      holding.includes(group) || [...behind, ...faults].some(({ consumerGroup }) => consumerGroup === group),
+  const unfinished = side.readers.filter((group) =>
+    [...behind, ...faults].some(({ consumerGroup }) => consumerGroup === group),
   );
   if (upTo !== undefined) {
     const obstacles = unfinished.map(

@@ -7,7 +7,14 @@ import { type BirpcReturn, createBirpc } from 'birpc';
 import { z } from 'zod';
 import { messageOf } from '../../core/primitives/error-message.ts';
 import type { NodeName } from '../../core/primitives/identifiers.ts';
-import { REFUSAL_MEANINGS, type RefusalCode } from '../../core/primitives/refusal.ts';
+import { REFUSAL_MEANINGS, type RefusalCode, type Result } from '../../core/primitives/refusal.ts';
+import {
+  type PendingCheck,
+  type PendingMessages,
+  type PendingOrder,
+  pendingMessagesSchema,
+  pendingOrderSchema,
+} from '../brokers/rocketmq/pending/orders.ts';
 import { entrySchema, type ParsedStreamEntry } from '../brokers/streams/messages/entries.ts';
 import { tailQuerySchema, type UnreplicatedTailQuery } from '../brokers/streams/messages/tails.ts';
 import { GOVERNANCE_LIMITS } from '../topics/limits.ts';
@@ -16,19 +23,24 @@ import { isDoneWithin, type Peers, type SharedOutcome, type SharedResults } from
 
 const refusalCodeSchema = z.enum(Object.keys(REFUSAL_MEANINGS) as RefusalCode[]).catch('internalError');
 
-const outcomeSchema = z.object({
-  finding: z.discriminatedUnion('ok', [
-    z.object({ ok: z.literal(true), value: findingSchema }),
+const resultSchemaOf = <Value>(value: z.ZodType<Value>) =>
+  z.discriminatedUnion('ok', [
+    z.object({ ok: z.literal(true), value }),
     z.object({ ok: z.literal(false), refusal: z.object({ code: refusalCodeSchema, message: z.string() }) }),
-  ]),
+  ]);
+
+const outcomeSchema = z.object({
+  finding: resultSchemaOf(findingSchema),
   restMs: z.number(),
   ageMs: z.number(),
 });
+const pendingResultSchema = resultSchemaOf(pendingMessagesSchema);
 
 type PeerCalls = {
   run(job: unknown, isForced: unknown): Promise<unknown>;
   share(job: unknown, outcome: unknown): void;
   findInTail(query: unknown): Promise<unknown>;
+  checkPending(order: unknown): Promise<unknown>;
 };
 
 type Ports = {
@@ -36,6 +48,7 @@ type Ports = {
   readonly send: (to: NodeName, bytes: Uint8Array) => void;
   readonly results: () => SharedResults;
   readonly findInOwnTail: (query: UnreplicatedTailQuery) => Promise<readonly ParsedStreamEntry[] | null>;
+  readonly checkPendingHere: PendingCheck;
   readonly mayReadMessages: (node: NodeName) => boolean;
   readonly onProblem: (node: NodeName, problem: string) => void;
 };
@@ -89,6 +102,20 @@ export class PeerWorkers implements Peers {
     return z.array(entrySchema).safeParse(found).data ?? null;
   }
 
+  /** Returns null if that node does not answer in time, or runs a release that lacks this call. */
+  async checkPending(node: NodeName, order: PendingOrder): Promise<Result<PendingMessages> | null> {
+    try {
+      return pendingResultSchema.parse(await this.#callsTo(node).checkPending(order));
+    } catch (error) {
+      this.#report(node, error);
+      return null;
+    }
+  }
+
+  nodes(): NodeName[] {
+    return [...this.#calls.keys()];
+  }
+
   receive(from: NodeName, bytes: Uint8Array): void {
     try {
       const text = gunzipSync(bytes, { maxOutputLength: GOVERNANCE_LIMITS.sharedBytes.plain }).toString();
@@ -118,12 +145,13 @@ export class PeerWorkers implements Peers {
   }
 
   #connect(node: NodeName): BirpcReturn<PeerCalls, PeerCalls> {
-    const { send, results, findInOwnTail, mayReadMessages } = this.#ports;
+    const { send, results, findInOwnTail, checkPendingHere, mayReadMessages } = this.#ports;
     const own: PeerCalls = {
       run: (job, isForced) => results().runHere(jobSchema.parse(job), isForced === true, node),
       share: (job, outcome) => results().received(jobSchema.parse(job), outcomeSchema.parse(outcome)),
       findInTail: async (query) =>
         mayReadMessages(node) ? findInOwnTail(tailQuerySchema.parse(query)) : null,
+      checkPending: (order) => checkPendingHere(pendingOrderSchema.parse(order)),
     };
     return createBirpc<PeerCalls, PeerCalls>(own, {
       post: (message) => {

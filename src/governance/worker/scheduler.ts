@@ -2,6 +2,7 @@
 
 import { ownershipOf } from '../../core/state/applications/ownership.ts';
 import { RuleHistory } from '../applications/services/rule-history.ts';
+import type { PendingCheck } from '../brokers/rocketmq/pending/orders.ts';
 import { rocketmqProcedure } from '../brokers/rocketmq/queue-change.ts';
 import { StreamsProcedure } from '../brokers/streams/changes/procedure.ts';
 import { MAINTENANCE_TIMING } from '../brokers/streams/limits.ts';
@@ -79,7 +80,7 @@ export class Scheduler {
   #applications: Applications = { all: [], ...ownershipOf([]) };
   #revision: number | null = null;
 
-  constructor(shared: Omit<FeaturePorts, 'applications'>) {
+  constructor(shared: Omit<FeaturePorts, 'applications'>, checkPending: PendingCheck) {
     const ports = { ...shared, applications: () => this.#applications };
     const streams = streamsWork(ports);
     const readings = new Readings(ports);
@@ -106,7 +107,7 @@ export class Scheduler {
       timing: MAINTENANCE_TIMING,
       propose: (command) => ports.node.propose(command),
       procedures: {
-        rocketmq: rocketmqProcedure(ports),
+        rocketmq: rocketmqProcedure(ports, checkPending),
         move: moveProcedure(closingPorts),
         ...(streams && { streams: streams.procedure }),
       },

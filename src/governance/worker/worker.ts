@@ -9,6 +9,7 @@ import type { BugReporter } from '../brokers/contain-bug.ts';
 import { newKafkaCaches } from '../brokers/kafka/broker.ts';
 import type { WithBrokers } from '../brokers/kinds.ts';
 import { withBrokers } from '../brokers/kinds.ts';
+import { ownPendingCheck } from '../brokers/rocketmq/pending/orders.ts';
 import { SearchPace } from '../brokers/search-pace.ts';
 import { MAINTENANCE_TIMING } from '../brokers/streams/limits.ts';
 import type { TailFinder } from '../brokers/streams/messages/tails.ts';
@@ -16,6 +17,7 @@ import { findInOwnTail, type UnreplicatedTailQuery } from '../brokers/streams/me
 import { sampledClients } from '../topics/clients.ts';
 import { GOVERNANCE_LIMITS } from '../topics/limits.ts';
 import { unpackSetTask } from '../topics/tasks.ts';
+import { pendingCheckOf } from './changes/pending-checks.ts';
 import type { FeaturePorts } from './feature.ts';
 import type { BrokerPorts, RemoteNode } from './job-ports.ts';
 import { runJob } from './jobs.ts';
@@ -144,6 +146,7 @@ export function serveNode(port: MessagePort, brokers: BrokerPorts, others: reado
     send: (to, bytes) => void node.send(to, bytes),
     results: () => results,
     findInOwnTail: inOwnTail,
+    checkPendingHere: (order) => checkHere(order),
     mayReadMessages: brokers.mayReadMessages,
     onProblem: (peer, problem) => void node.log('info', { event: 'governance.peerFailed', peer }, problem),
   });
@@ -159,23 +162,29 @@ export function serveNode(port: MessagePort, brokers: BrokerPorts, others: reado
   const remote = withSetTasks(node);
   const findInTail: TailFinder = (keeper, query) =>
     keeper === brokers.self ? inOwnTail(query) : peers.findInTail(keeper, query);
+  const checkHere = ownPendingCheck({ node: remote, brokers });
+  const checkPending = pendingCheckOf(brokers, peers, checkHere);
   const host = {
     node: remote,
     brokers,
     pace: new SearchPace(brokers.clock),
     findInTail,
+    checkPending,
     kafkaCaches: newKafkaCaches(),
     setKeeper: setKeeperOf(node, results, brokers.self),
   };
   const onBrokers: WithBrokers = (request) => withBrokers(host, request);
-  const scheduler: Scheduler = new Scheduler({
-    node: remote,
-    results,
-    brokers,
-    withBrokers: onBrokers,
-    onBug: logBug,
-    ...linksTo(node, brokers),
-  });
+  const scheduler: Scheduler = new Scheduler(
+    {
+      node: remote,
+      results,
+      brokers,
+      withBrokers: onBrokers,
+      onBug: logBug,
+      ...linksTo(node, brokers),
+    },
+    checkPending,
+  );
   const tick = async (): Promise<void> => {
     if (node.$closed) return;
     await scheduler.tick().then(() => node.ticked(), logBug);

@@ -107,11 +107,11 @@ export function remarksOnRocketmq(state: MetadataState, name: string, from: Layo
       ),
       ...where(
         retiresQueues(from, to),
-        'An old queue is removed when every consumer group has read it, including its delayed messages. pollux does not see open transactions, unacknowledged POP messages or broadcasting consumers.',
+        'An old queue is removed when every consumer group has read it, and no open transaction, timer or delayed message is left for it. pollux does not see broadcasting consumers.',
       ),
       ...where(
         leavesSets,
-        'A broker set that the topic leaves deletes its messages and offsets, so no rewind reaches them afterwards.',
+        "The topic leaves a broker set only when it has no unacknowledged POP messages, retries or dead letters there. The set then deletes the topic's messages and offsets, so no rewind reaches them afterwards.",
       ),
     ],
     warnings: [

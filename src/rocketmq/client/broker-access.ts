@@ -68,6 +68,7 @@ export const unknownAccountIn = (text: string): string | null =>
 const ACTIONS: ReadonlyMap<AdminRequestCode, string> = new Map([
   [ADMIN_REQUEST.getAllTopics, 'Get,List'],
   [ADMIN_REQUEST.getAllGroups, 'Get,List'],
+  [ADMIN_REQUEST.getAllRequestModes, 'Get,List'],
   [ADMIN_REQUEST.updateTopic, 'Create'],
   [ADMIN_REQUEST.updateGroup, 'Create'],
   [ADMIN_REQUEST.deleteTopic, 'Delete'],

@@ -82,6 +82,7 @@ export const ADMIN_REQUEST = {
   sendMessage: 310,
   queryConsumeQueue: 321,
   getAllProducers: 328,
+  getAllRequestModes: 402,
   listUsers: 3005,
   listAcls: 3010,
   getBrokerEpochCache: REQUEST.getBrokerEpochCache,

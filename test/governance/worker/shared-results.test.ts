@@ -31,6 +31,7 @@ function workers(outcomeAt: (node: NodeName) => JobOutcome | Promise<JobOutcome>
   const links = new Map<NodeName, PeerWorkers>();
   const workerAt = (self: NodeName): SharedResults => {
     const peers = new PeerWorkers({
+      checkPendingHere: () => assert.fail('no queues change'),
       others: ORDER.nodes.filter((node) => node !== self),
       send: (to, bytes) => queueMicrotask(() => links.get(to)?.receive(self, bytes)),
       results: () => results,

@@ -83,7 +83,7 @@ async function remainder(
 ): Promise<Remainder> {
   const { sampled, failed } = await sampleTopics(here, [side], firstMessages);
   if (sampled[0] === undefined) throw new Error(failed[0]?.problem);
-  const ofQueues = remainderOf(side, sampled[0].queues, [], upTo);
+  const ofQueues = remainderOf(side, sampled[0].queues, upTo);
   // Only an aborted move passes `upTo`. It need not wait for resent messages, because the topic stays on this cluster,
   // and resent messages are outside the order of their keys anyway.
   const waiting =

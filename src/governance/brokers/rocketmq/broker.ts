@@ -18,6 +18,7 @@ import { replay } from './messages/replay.ts';
 import { resendAtSet } from './messages/resend.ts';
 import { rocketmqSearch } from './messages/search.ts';
 import { send, tail } from './messages/send-and-tail.ts';
+import type { PendingCheck } from './pending/orders.ts';
 import { probeBrokerSet, probeTopicOf, sendProbe } from './probe.ts';
 import { reposition, type TopicAtSet } from './reposition.ts';
 import { connectorOf } from './requests.ts';
@@ -46,7 +47,12 @@ async function topicsAtSets(
   return accepted(found);
 }
 
-export const openRocketmq = (host: BrokerHost, pace: SearchPace, keeper: SetKeeper): TopicBroker => ({
+export const openRocketmq = (
+  host: BrokerHost,
+  pace: SearchPace,
+  keeper: SetKeeper,
+  checkPending: PendingCheck,
+): TopicBroker => ({
   ...rocketmqSearch(host, pace),
   sample: (holder, order) => sampleSet(host, holder, order),
   async probe({ group }, attempt) {
@@ -71,7 +77,7 @@ export const openRocketmq = (host: BrokerHost, pace: SearchPace, keeper: SetKeep
   isKept: (side) => isKept(host, keeper, side),
   setWritable: (side, isWritable) => setWritable(host, keeper, side, isWritable),
   keepClosed: (closing) => keepClosed(host, keeper, closing),
-  remainder: (side, upTo, delayedUpTo) => remainder(host, side, upTo, delayedUpTo),
+  remainder: (side, upTo, areWritesOver) => remainder(host, checkPending, side, upTo, areWritesOver),
   send: (places, batch) => send(host, places, batch),
   tail: (place, order) => atSet(host, place, (at) => tail(at, order)),
   resend: (place, order) => atSet(host, place, (at) => resendAtSet(at, order)),

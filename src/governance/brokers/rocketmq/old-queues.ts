@@ -1,14 +1,10 @@
-/**
- * Finds what prevents the removal of a topic's old queues from one master: unread messages, and delayed ones that will
- * be written there.
- */
+/** Finds the unread messages that prevent the removal of a topic's old queues from one master. */
 import { counted } from '../../../core/primitives/figure-text.ts';
 import { sum } from '../../../core/primitives/lists.ts';
 import { accepted, type Result } from '../../../core/primitives/refusal.ts';
 import { popRetryTopics } from '../../../core/state/rocketmq/topic-queries.ts';
 import type { AdminConnection } from '../../../rocketmq/client/admin-connection.ts';
-import { ADMIN_REQUEST, RESPONSE } from '../../../rocketmq/wire/codes.ts';
-import { delayOffsetsSchema, timerMetricsSchema } from '../../../rocketmq/wire/messages/admin.ts';
+import { ADMIN_REQUEST } from '../../../rocketmq/wire/codes.ts';
 import { askForEach, readExtents } from './requests.ts';
 
 /** Messages with a delay level wait in this topic; level n is in queue n - 1. */
@@ -18,7 +14,6 @@ export type TopicAtMaster = {
   readonly master: AdminConnection;
   readonly set: string;
   readonly topic: string;
-  readonly topicNames: ReadonlySet<string>;
   /** The committed consumer offsets, by `topic@group` and then by queue. */
   readonly offsets: ReadonlyMap<string, ReadonlyMap<string, number>>;
 };
@@ -60,14 +55,12 @@ const unreadIn = (extents: readonly Extent[], offsets: ReadonlyMap<string, numbe
  * together with the main topic.
  */
 async function unreadRetries(at: TopicAtMaster, group: string): Promise<Result<number>> {
-  const names = popRetryTopics(group, at.topic);
-  const counts = await askForEach(
-    names.filter((name) => at.topicNames.has(name)),
-    async (topic) => {
-      const extents = await extentsOf({ ...at, topic }, [0]);
-      return extents.ok ? accepted(unreadIn(extents.value, at.offsets.get(`${topic}@${group}`))) : extents;
-    },
-  );
+  const counts = await askForEach(popRetryTopics(group, at.topic), async (topic) => {
+    const extents = await readExtents(at.master, topic);
+    if (!extents.ok) return extents;
+    const queues = [...extents.value].map(([queue, extent]) => ({ queue, ...extent }));
+    return accepted(unreadIn(queues, at.offsets.get(`${topic}@${group}`)));
+  });
   return counts.ok ? accepted(sum(counts.value)) : counts;
 }
 
@@ -93,52 +86,4 @@ export async function unreadObstacles(
     );
   });
   return found.ok ? accepted(found.value.flat()) : found;
-}
-
-/**
- * The current end offset of each delay level. A broker does not reveal which topics those messages are for.
- */
-export async function readDelayEnds(master: AdminConnection): Promise<Result<number[]>> {
-  const extents = await readExtents(master, SCHEDULE_TOPIC);
-  if (!extents.ok) return extents;
-  const endOf = (queue: number): number => {
-    const { minOffset = 0, maxOffset = 0 } = extents.value.get(queue) ?? {};
-    return maxOffset > minOffset ? maxOffset : 0;
-  };
-  return accepted(Array.from({ length: extents.value.size }, (_, queue) => endOf(queue)));
-}
-
-async function countTimers({ master, topic }: TopicAtMaster): Promise<Result<number>> {
-  const request = { code: ADMIN_REQUEST.getTimerMetrics, emptyCode: RESPONSE.requestCodeNotSupported };
-  const metrics = await master.read(timerMetricsSchema, request);
-  if (metrics.ok) return accepted(metrics.value.timingCount.get(topic)?.count ?? 0);
-  // A broker without its timer wheel has no timer messages. It has no error code for that, so the error text is
-  // matched.
-  return metrics.refusal.message.includes('timer message store is null') ? accepted(0) : metrics;
-}
-
-/**
- * Describes the delayed and timer messages that the master has yet to deliver. Such a message is written to the queue
- * that its producer chose, whether or not the topic still has that queue.
- */
-export async function delayObstacles(
-  at: TopicAtMaster,
-  delayEnds: readonly number[],
-): Promise<Result<string[]>> {
-  const delivered = await at.master.read(delayOffsetsSchema, { code: ADMIN_REQUEST.getAllDelayOffsets });
-  if (!delivered.ok) return delivered;
-  const timers = await countTimers(at);
-  if (!timers.ok) return timers;
-  const delayed = delayEnds.reduce(
-    (sum, end, queue) => sum + Math.max(0, end - (delivered.value.offsetTable.get(String(queue + 1)) ?? 0)),
-    0,
-  );
-  return accepted([
-    ...(delayed > 0
-      ? [`${at.set} has yet to deliver ${counted(delayed, 'delayed message')}, which may be for old queues`]
-      : []),
-    ...(timers.value > 0
-      ? [`${at.set} has yet to deliver ${counted(timers.value, 'timer message')} of the topic`]
-      : []),
-  ]);
 }

@@ -23,13 +23,8 @@ import type { Aged } from '../../topics/samples.ts';
 import type { QueueChangeTask } from '../../topics/tasks.ts';
 import type { BrokerHost } from '../host.ts';
 import type { Procedure } from '../port.ts';
-import {
-  delayObstacles,
-  extentsOf,
-  readDelayEnds,
-  type TopicAtMaster,
-  unreadObstacles,
-} from './old-queues.ts';
+import { extentsOf, type TopicAtMaster, unreadObstacles } from './old-queues.ts';
+import type { PendingCheck, PendingMessages } from './pending/orders.ts';
 import {
   askEach,
   askForEach,
@@ -46,12 +41,10 @@ import {
 import { declaredChange } from './topic-config.ts';
 
 type QueueChangeRound = {
-  /** Identifies the phase of the change and the masters to which `settledMs` and `delayEnds` refer. */
+  /** Identifies the phase of the change and the masters to which `settledMs` refers. */
   readonly key: string;
   /** The time for which masters and routes have shown this phase's queue counts. Null while they differ. */
   readonly settledMs: number | null;
-  /** For each set that gives up queues: the end offsets of its delay levels after producers had switched to the new queues. */
-  readonly delayEnds: readonly (readonly number[])[] | null;
   readonly waitsFor: readonly string[];
   readonly next: NextRocketmqChangePhase | null;
 };
@@ -60,6 +53,7 @@ type QueueChangePorts = {
   readonly connectTo: (cluster: string) => Connect;
   readonly before: Aged<QueueChangeRound> | null;
   readonly clientPollMs: number;
+  readonly checkPending: PendingCheck;
 };
 
 type Place = QueueChangeTask['sets'][number];
@@ -98,7 +92,6 @@ async function readHeld(master: AdminConnection, place: Place, topic: string): P
     topic,
     config: topics.value.get(topic),
     groups: groups.value,
-    topicNames: new Set(topics.value.keys()),
     offsets: all.value.offsetTable,
     readers: readers.value.flat(),
   });
@@ -134,14 +127,13 @@ class SetsRound {
       next: null,
       key,
       settledMs: isSettled ? settledMs : null,
-      delayEnds: null,
     } as const;
     if (!isSettled)
       return accepted({
         ...round,
         waitsFor: ['the masters have yet to apply and register the new queue counts'],
       });
-    const found = await this.#judge(settledMs, earlier?.value.delayEnds ?? null);
+    const found = await this.#judge(settledMs);
     return found.ok ? accepted({ ...round, ...found.value }) : found;
   }
 
@@ -238,44 +230,48 @@ class SetsRound {
   }
 
   /**
-   * Lists the unread and delayed messages that still prevent removing the old queues. `delayEnds`, the end offset of
-   * each delay level, is read once, when the last producer has switched to the new route. Later delayed messages cannot
-   * be for old queues.
+   * Lists the messages that still prevent removing the old queues. Pending messages are looked for only if `havePolled`,
+   * because until then a producer may add more.
    */
-  async #oldQueueObstacles(
-    delayEnds: DelayEnds,
-  ): Promise<Result<Pick<QueueChangeRound, 'waitsFor' | 'delayEnds'>>> {
-    const found = await askForEach(this.#retiring().entries(), ([position, { held, ...old }]) =>
+  async #oldQueueObstacles(havePolled: boolean): Promise<Result<Omit<PendingMessages, 'cost'>>> {
+    const found = await askForEach(this.#retiring(), ({ held, ...old }) =>
       this.#atMaster(held, async (at) => {
-        const isClosed = this.#task.change.phase === 'closing';
-        const noted = isClosed ? [] : delayEnds?.[position];
-        const ends = noted ? accepted(noted) : await readDelayEnds(at.master);
-        if (!ends.ok) return ends;
-        // Delayed messages first, then unread ones: a message that becomes due in between is seen by one of the two
+        const order = {
+          cluster: held.place.cluster,
+          topic: held.topic,
+          set: held.set,
+          masterAddress: held.place.masterAddress,
+          oldQueues: old.isLeft ? null : old.queues,
+          readers: this.#readers,
+          isSdkTopic: false,
+          stage: String(this.#task.change.sinceIndex),
+        };
+        // Pending messages first, then unread ones: a message that is delivered in between is seen by one of the two
         // checks.
-        const delayed = isClosed ? accepted([]) : await delayObstacles(at, ends.value);
-        if (!delayed.ok) return delayed;
+        const pending = havePolled
+          ? await this.#ports.checkPending(order)
+          : accepted({ obstacles: [], isUndecided: false });
+        if (!pending.ok) return pending;
         const unread = await unreadObstacles(at, old, this.#readers);
         return unread.ok
-          ? accepted({ ends: ends.value, obstacles: [...unread.value, ...delayed.value] })
+          ? accepted([{ obstacles: unread.value, isUndecided: false }, pending.value])
           : unread;
       }),
     );
     if (!found.ok) return found;
-    const waitsFor = found.value
-      .flatMap(({ obstacles }) => obstacles)
-      .slice(0, GOVERNANCE_LIMITS.problemsNamed);
-    return accepted({ waitsFor, delayEnds: found.value.map(({ ends }) => ends) });
+    const waits = found.value.flat().filter(({ obstacles }) => obstacles.length > 0);
+    return accepted({
+      obstacles: waits.flatMap(({ obstacles }) => obstacles).slice(0, GOVERNANCE_LIMITS.problemsNamed),
+      isUndecided: waits.length > 0 && waits.every(({ isUndecided }) => isUndecided),
+    });
   }
 
-  async #judge(settledMs: number, delayEnds: DelayEnds): Promise<Result<Verdict>> {
+  async #judge(settledMs: number): Promise<Result<Verdict>> {
     const { from, to, phase } = this.#task.change;
     const { clientPollMs } = this.#ports;
     const { rebalancePeriodMs } = GOVERNANCE_LIMITS;
-    const goOn = (next: NextRocketmqChangePhase): Result<Verdict> =>
-      accepted({ next, waitsFor: [], delayEnds: null });
-    const wait = (what: string): Result<Verdict> =>
-      accepted({ next: null, waitsFor: [what], delayEnds: null });
+    const goOn = (next: NextRocketmqChangePhase): Result<Verdict> => accepted({ next, waitsFor: [] });
+    const wait = (...waitsFor: readonly string[]): Result<Verdict> => accepted({ next: null, waitsFor });
     // Wait for two route polls, because a producer may miss one.
     const havePolled = settledMs >= 2 * clientPollMs + LIMITS.rocketmqPollSlackMs;
     switch (phase) {
@@ -290,14 +286,15 @@ class SetsRound {
       case 'draining': {
         if (this.#retiring().length === 0) return goOn('finished');
         if (!havePolled) return wait('producers have time to fetch the new route');
-        const found = await this.#oldQueueObstacles(delayEnds);
+        const found = await this.#oldQueueObstacles(havePolled);
         if (!found.ok) return found;
-        return found.value.waitsFor.length === 0 ? goOn('closing') : accepted({ ...found.value, next: null });
+        return found.value.obstacles.length === 0 ? goOn('closing') : wait(...found.value.obstacles);
       }
       case 'closing': {
-        const found = await this.#oldQueueObstacles(null);
+        const found = await this.#oldQueueObstacles(havePolled);
         if (!found.ok) return found;
-        if (found.value.waitsFor.length > 0) return goOn('draining');
+        if (found.value.isUndecided) return wait(...found.value.obstacles);
+        if (found.value.obstacles.length > 0) return goOn('draining');
         return havePolled
           ? goOn('finished')
           : wait('the old queues are closed, and watched for late messages');
@@ -308,8 +305,7 @@ class SetsRound {
   }
 }
 
-type DelayEnds = QueueChangeRound['delayEnds'];
-type Verdict = Pick<QueueChangeRound, 'waitsFor' | 'delayEnds' | 'next'>;
+type Verdict = Pick<QueueChangeRound, 'waitsFor' | 'next'>;
 
 async function runRound(task: QueueChangeTask, ports: QueueChangePorts): Promise<Result<QueueChangeRound>> {
   const held = await askForEach(task.sets, (place) =>
@@ -324,7 +320,7 @@ async function runRound(task: QueueChangeTask, ports: QueueChangePorts): Promise
  * The procedure for queue changes on RocketMQ. Its pauses keep all changes together within the rate of requests that
  * one master may receive.
  */
-export const rocketmqProcedure = ({ node, brokers }: BrokerHost): Procedure => ({
+export const rocketmqProcedure = ({ node, brokers }: BrokerHost, checkPending: PendingCheck): Procedure => ({
   beginPhase({ key: name }) {
     let last: { readonly value: QueueChangeRound; readonly atMs: number } | null = null;
     return async (phaseAgeMs) => {
@@ -340,6 +336,11 @@ export const rocketmqProcedure = ({ node, brokers }: BrokerHost): Procedure => (
           ),
         before: last && { value: last.value, ageMs: phaseAgeMs - last.atMs },
         clientPollMs: brokers.clientPollMs,
+        async checkPending(order) {
+          const found = await checkPending(order);
+          if (found.ok) cost += found.value.cost;
+          return found;
+        },
       });
       if (!round.ok) return round;
       last = { value: round.value, atMs: phaseAgeMs };

@@ -2,7 +2,7 @@
  * Works on the RocketMQ queues of a topic that the SDK uses, which may be one side of a move: it provisions them,
  * closes and reopens them, and finds their unread messages.
  */
-import { clusterName, type GroupName, groupName, keyParts } from '../../../core/primitives/identifiers.ts';
+import { type GroupName, groupName } from '../../../core/primitives/identifiers.ts';
 import { sum } from '../../../core/primitives/lists.ts';
 import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
 import { popRetryTopics } from '../../../core/state/rocketmq/topic-queries.ts';
@@ -10,11 +10,12 @@ import type { AdminConnection } from '../../../rocketmq/client/admin-connection.
 import type { Closing, ClosingCheck, WritableOutcome } from '../../topics/closings.ts';
 import { backlogOf } from '../../topics/offsets.ts';
 import type { Reconciled } from '../../topics/samples.ts';
-import type { DelayLevelEnds, EndOffsets, QueueOffsets, Remainder, Side } from '../../topics/sides.ts';
+import type { EndOffsets, QueueOffsets, Remainder, Side } from '../../topics/sides.ts';
 import { remainderOf } from '../../topics/sides.ts';
 import type { BrokerHost } from '../host.ts';
 import { EXTERNAL_LIMITS } from '../port.ts';
-import { delayObstacles, readDelayEnds } from './old-queues.ts';
+import type { TopicAtMaster } from './old-queues.ts';
+import type { PendingCheck } from './pending/orders.ts';
 import { isOpen, notKeptText } from './permissions.ts';
 import {
   askForEach,
@@ -43,18 +44,17 @@ export type SetKeeper = {
  * Reads each queue's offsets and backlogs. Messages that wait in a group's POP retry topics are added to the backlog of
  * queue 0.
  */
-async function offsetsAt(master: AdminConnection, { topic, readers }: Side): Promise<Result<QueueOffsets[]>> {
-  // Read the committed offsets before the queues' ends, so that concurrent traffic cannot make an offset seem to be
-  // beyond the end.
-  const offsets = await readOffsets(master);
-  if (!offsets.ok) return offsets;
+async function offsetsAt(
+  { master, offsets }: TopicAtMaster,
+  { topic, readers }: Side,
+): Promise<Result<QueueOffsets[]>> {
   const names = [topic, ...readers.flatMap((name) => popRetryTopics(name, topic))];
   const read = await askForEach(names, (name) => readExtents(master, name));
   if (!read.ok) return read;
   const positionIn = (name: string, consumerGroup: string, queue: number) => {
     const { minOffset: oldest = 0, maxOffset: written = 0 } =
       read.value[names.indexOf(name)]?.get(queue) ?? {};
-    const offset = offsets.value.offsetTable.get(`${name}@${consumerGroup}`)?.get(String(queue)) ?? null;
+    const offset = offsets.get(`${name}@${consumerGroup}`)?.get(String(queue)) ?? null;
     return { consumerGroup, offset, backlog: backlogOf({ oldest, written }, offset) };
   };
   const queues = [...(read.value[0] ?? [])].map(([queue, { minOffset: oldest, maxOffset: written }]) => {
@@ -228,64 +228,37 @@ export async function keepClosed(
   });
 }
 
-/**
- * Returns the consumer groups that still hold messages of this side, according to their SDK sessions. On an unordered
- * topic, the offsets do not show a message that is popped but not acknowledged.
- */
-async function groupsHolding(
-  { node }: BrokerHost,
-  { cluster, topic, queues, isOrdered }: Side,
-): Promise<Result<string[]>> {
-  const sessions = isOrdered ? accepted(null) : await node.sessionMembers(clusterName(cluster));
-  if (!sessions.ok) return sessions;
-  const names: readonly string[] = queues.map(({ group }) => keyParts(group).group);
-  const holding = sessions.value?.members.filter(({ held }) =>
-    held.some((set) => set.topic === topic && names.includes(set.group)),
-  );
-  return accepted(holding?.map(({ consumerGroup }) => consumerGroup) ?? []);
-}
-
 export async function remainder(
   host: BrokerHost,
+  checkPending: PendingCheck,
   side: Side,
   upTo?: EndOffsets,
-  delayedUpTo?: DelayLevelEnds,
+  areWritesOver = true,
 ): Promise<Result<Remainder>> {
+  const { cluster, topic, readers, change } = side;
+  const stage = `${change?.sinceIndex} ${areWritesOver}`;
+  const order = { cluster, topic, oldQueues: null, readers, isSdkTopic: true, stage };
   const read = await atMasters(host, side, async (master, set) => {
-    const currentEnds = await readDelayEnds(master);
-    if (!currentEnds.ok) return currentEnds;
-    // After a failover, a delay level may end before the offset that the former master reported.
-    const delayEnds = currentEnds.value.map((end, level) =>
-      Math.min(end, delayedUpTo?.get(set)?.[level] ?? end),
-    );
-    // Read the delayed messages before the offsets. In the other order, a message that becomes due in between would be
-    // missed.
-    const delayed = await delayObstacles(
-      { master, set, topic: side.topic, topicNames: new Set(), offsets: new Map() },
-      delayEnds,
-    );
-    if (!delayed.ok) return delayed;
-    const queues = await offsetsAt(master, side);
-    return queues.ok ? accepted({ set, delayEnds, delayed: delayed.value, queues: queues.value }) : queues;
+    // Read the committed offsets first and the queues' ends last. Then concurrent traffic cannot make an offset seem to
+    // be beyond the end, and a pending message that is delivered in between is not missed.
+    const offsets = await readOffsets(master);
+    if (!offsets.ok) return offsets;
+    // After an abort the topic stays here, so its pending messages do not matter.
+    const pending =
+      upTo === undefined
+        ? await checkPending({ ...order, set, masterAddress: master.address })
+        : accepted(null);
+    if (!pending.ok) return pending;
+    const queues = await offsetsAt({ master, set, topic, offsets: offsets.value.offsetTable }, side);
+    return queues.ok ? accepted({ pending: pending.value?.obstacles ?? [], queues: queues.value }) : queues;
   });
   if (!read.ok) return read;
-  const holding = await groupsHolding(host, side);
-  if (!holding.ok) return holding;
-  const left = remainderOf(
-    side,
-    read.value.flatMap(({ queues }) => queues),
-    holding.value,
-    upTo,
-  );
+  const queues = read.value.flatMap((one) => one.queues);
+  const left = remainderOf(side, queues, upTo);
   return accepted({
     ...left,
-    delayEnds: new Map(read.value.map(({ set, delayEnds }) => [set, delayEnds])),
-    obstacles: [
-      ...left.obstacles,
-      ...(upTo === undefined ? read.value.flatMap(({ delayed }) => delayed) : []),
-    ],
-    // An ordered topic needs no waiting time, because its offsets advance only when messages are acknowledged.
-    settleMs: side.isOrdered ? 0 : EXTERNAL_LIMITS.popSettleMs,
+    obstacles: [...left.obstacles, ...read.value.flatMap(({ pending }) => pending)],
+    settleMs: 0,
     closeDelayMs: EXTERNAL_LIMITS.rocketmqRouteMs,
   });
 }

@@ -4,12 +4,12 @@ import { validate as isUuid } from 'uuid';
 import { DECOMPRESSION_LIMITS } from '../../../core/primitives/decompression-limits.ts';
 import { SEARCH_LIMITS } from '../../../core/primitives/message-life.ts';
 import { countFrom, endOf, NO_OFFSETS, type OffsetSet } from '../../../core/primitives/offset-sets.ts';
-import { accepted, type Result } from '../../../core/primitives/refusal.ts';
+import { accepted, type Result, refused } from '../../../core/primitives/refusal.ts';
 import type { SettledLetters } from '../../../core/state/rocketmq/broker-set-state.ts';
-import { DEAD_LETTER_PREFIX } from '../../../core/state/rocketmq/topic-queries.ts';
+import { DEAD_LETTER_PREFIX, popRetryTopics } from '../../../core/state/rocketmq/topic-queries.ts';
 import type { AdminConnection } from '../../../rocketmq/client/admin-connection.ts';
 import { ADMIN_REQUEST, RESPONSE } from '../../../rocketmq/wire/codes.ts';
-import { queueEntriesSchema } from '../../../rocketmq/wire/messages/admin.ts';
+import { type QueueEntry, queueEntriesSchema } from '../../../rocketmq/wire/messages/admin.ts';
 import { decodeStored, type StoredMessage, SYS_FLAGS } from '../../../rocketmq/wire/messages/stored.ts';
 import { OWN_PROPERTY, ownFieldsOf } from './own-property.ts';
 import { askForEach } from './requests.ts';
@@ -33,6 +33,13 @@ export const propertiesText = ({ properties }: StoredMessage): string =>
  */
 export const isSentByNode = (message: StoredMessage): boolean =>
   isUuid(uniqueKeyOf(message)) && !message.properties.has(OWN_PROPERTY);
+
+/**
+ * Whether a retry or a dead letter of this consumer group is a message of `topic`. The broker records the topic from
+ * which the message was read last. For POP, that may be the retry topic.
+ */
+export const hasFailedIn = (topic: string, consumerGroup: string, { properties }: StoredMessage): boolean =>
+  [topic, ...popRetryTopics(consumerGroup, topic)].includes(properties.get('RETRY_TOPIC') ?? '');
 
 /** The compression types that mean zlib. LZ4 and zstd stay compressed. */
 const ZLIB_TYPES = [0, 0x300];
@@ -69,6 +76,43 @@ export const contentOf = (message: StoredMessage) => ({
   bodyBytes: bodyOf(message, true).length,
   bodyBase64: bodyOf(message).toString('base64'),
 });
+
+/** Reads exactly these entries of a queue. A broker ends its answer with the file that has the first of them. */
+export async function readEntries(
+  broker: AdminConnection,
+  topic: string,
+  queueId: number,
+  from: number,
+  until: number,
+): Promise<Result<QueueEntry[]>> {
+  const entries: QueueEntry[] = [];
+  for (let index = from; index < until; index = from + entries.length) {
+    const count = until - index;
+    const read = await broker.read(queueEntriesSchema, {
+      code: ADMIN_REQUEST.queryConsumeQueue,
+      fields: { topic, queueId, index, count },
+    });
+    if (!read.ok) return read;
+    if (read.value.queueData.length === 0)
+      return refused('brokerRefused', `The broker at ${broker.address} lacks entry ${index} of ${topic}.`);
+    entries.push(...read.value.queueData.slice(0, count));
+  }
+  return accepted(entries);
+}
+
+/** Reads the message at this offset of the commit log. */
+export async function viewMessage(
+  broker: AdminConnection,
+  topic: string,
+  offset: number,
+): Promise<Result<StoredMessage>> {
+  const body = await broker.ask({ code: ADMIN_REQUEST.viewMessage, fields: { topic, offset } });
+  if (!body.ok) return body;
+  const [message] = decodeStored(body.value);
+  return message === undefined
+    ? refused('brokerRefused', `The broker at ${broker.address} has a damaged message at offset ${offset}.`)
+    : accepted(message);
+}
 
 /** Reads up to `count` messages of a queue. It does not pull, which would leave a consumer group's offset at the broker. */
 export async function readQueue(

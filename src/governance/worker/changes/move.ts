@@ -9,7 +9,7 @@ import type { QueueChangeView } from '../../../core/state/topic-view.ts';
 import type { BrokerOf } from '../../brokers/kinds.ts';
 import type { ChangeRound, Procedure } from '../../brokers/port.ts';
 import { EXTERNAL_LIMITS } from '../../brokers/port.ts';
-import type { DelayLevelEnds, EndOffsets, Side } from '../../topics/sides.ts';
+import type { EndOffsets, Side } from '../../topics/sides.ts';
 import type { FeaturePorts } from '../feature.ts';
 import type { ProvisionTask } from '../node-side/provisioning.ts';
 import { provisionSides } from '../provisioning.ts';
@@ -60,13 +60,8 @@ class MovePhase {
   readonly #finishedMs = new Map<string, number>();
   /** The old side's end offsets when this leader reopened it after an abort. The SDK's messages all lie before them. */
   #endsAtAbort: EndOffsets | undefined;
-  /** The phase's age when this leader first found the old side closed. */
-  #closedMs: number | undefined;
-  /**
-   * The ends of the old side's delay levels after the last write could have arrived. Later messages in those levels
-   * belong to other topics, and would hold the move up for ever.
-   */
-  #delayEnds: DelayLevelEnds | undefined;
+  /** The phase's age from which the old side can get no further write. */
+  #writesOverMs: number | undefined;
   /** Whether the topic's writes were stopped when the new side was last opened. */
   #wasStopped: boolean | null = null;
 
@@ -148,11 +143,11 @@ class MovePhase {
 
   async #drain({ change, from, brokerOf, phaseAgeMs: askedMs }: Move): Promise<Result<Progress>> {
     const broker = brokerOf(from.kind);
-    const remainder = await broker.remainder(from, this.#endsAtAbort, this.#delayEnds);
+    const areWritesOver = askedMs >= (this.#writesOverMs ?? Number.POSITIVE_INFINITY);
+    const remainder = await broker.remainder(from, this.#endsAtAbort, areWritesOver);
     if (!remainder.ok) return remainder;
-    const { unfinished, obstacles, ends, delayEnds, settleMs, closeDelayMs } = remainder.value;
-    this.#closedMs ??= askedMs;
-    if (askedMs - this.#closedMs >= closeDelayMs) this.#delayEnds ??= delayEnds;
+    const { unfinished, obstacles, ends, settleMs, closeDelayMs } = remainder.value;
+    this.#writesOverMs ??= askedMs + closeDelayMs;
     const isAborted = change.abort === 'requested';
     if (isAborted) this.#endsAtAbort ??= ends;
     const finishedMs = this.#finishedMs;

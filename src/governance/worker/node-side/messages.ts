@@ -134,6 +134,7 @@ function setFactsOf(state: MetadataState, place: TopicPlace): Result<SetFacts> {
   return accepted({
     ...factsOf(state, place),
     ...brokers.value,
+    masterEpoch: state.brokerSets.get(set)?.masterEpoch ?? null,
     writeQueues: placeOf(state.topicQueues.get(place.topic), set)?.writeQueues ?? 0,
     isStatic: state.staticTopics.has(place.topic),
     proxiedGroups: groups.flatMap(({ name, proxiedTopics }) =>

@@ -72,6 +72,19 @@ export const runtimeInfoSchema = z.object({
 export const timerReadWallMsOf = (checkpoint: Buffer): number | null =>
   checkpoint.length < BigInt64Array.BYTES_PER_ELEMENT ? null : Number(checkpoint.readBigInt64BE());
 
+const FILED_OFFSET_AT = 2 * BigInt64Array.BYTES_PER_ELEMENT;
+
+/** The checkpoint's third number is the offset in the queue of timers before which all timers are in the wheel. */
+export const timerFiledOffsetOf = (checkpoint: Buffer): number | null =>
+  checkpoint.length < FILED_OFFSET_AT + BigInt64Array.BYTES_PER_ELEMENT
+    ? null
+    : Number(checkpoint.readBigInt64BE(FILED_OFFSET_AT));
+
+/** By topic and then by consumer group: whether the broker tells push consumers to use `PULL` or `POP`. */
+export const requestModesSchema = z.object({
+  messageRequestModeMap: tableOf(tableOf(z.object({ mode: z.string() }))),
+});
+
 /** A broker's uptime, such as `[ 1,024 days, 3 hours, 0 minutes, 7 seconds ]`. The JVM's locale groups the digits. */
 const uptimeMsSchema = z
   .string()

@@ -44,25 +44,37 @@ const byQueue = (rows: readonly (readonly [queue: object, value: object])[]): st
 const ofQueue = (key: string, queueId: number | string): string =>
   Number(queueId) === 0 ? key : `${key}/${queueId}`;
 
-/** A message whose header has only its size, with the body `b` and the topic `t`. */
-function storedMessage(properties: Record<string, string>): Buffer {
+/** A message whose header has only its size and its offset, with the topic `t`. */
+function storedMessage(properties: Record<string, string>, body = 'b', queueOffset = 0): Buffer {
   const text = Object.entries(properties)
     .map((pair) => pair.join('\u0001'))
     .join('\u0002');
   const stored = Buffer.concat([
     Buffer.alloc(84),
-    Buffer.from([0, 0, 0, 1, 98, 1, 116, 0, text.length]),
+    Buffer.from([0, 0, 0, body.length]),
+    Buffer.from(body),
+    Buffer.from([1, 116, 0, text.length]),
     Buffer.from(text),
   ]);
   stored.writeUInt32BE(stored.length);
+  stored.writeBigInt64BE(BigInt(queueOffset), 20);
   return stored;
 }
 
+type StoredRecord = {
+  readonly properties?: Record<string, string>;
+  readonly body?: string;
+  readonly tagsCode?: number;
+};
+/** A consume queue of the mock has files of this many entries. */
+const ENTRIES_PER_FILE = 300;
+
 const USAGE = { commitLogDiskRatio: '0.4', putMessageDistributeTime: '[<=0ms]:3 [500ms~1s]:1' };
 
-function timerCheckpoint(readWallMs: number): Buffer {
+function timerCheckpoint(readWallMs: number, filedOffset: number): Buffer {
   const checkpoint = Buffer.alloc(56);
   checkpoint.writeBigInt64BE(BigInt(readWallMs));
+  checkpoint.writeBigInt64BE(BigInt(filedOffset), 16);
   return checkpoint;
 }
 
@@ -84,6 +96,11 @@ export class AdminBroker {
   readonly delayed = { written: 0, delivered: 0 };
   /** Null: it has no timer wheel. */
   timers: number | null = null;
+  /** The wheel's counts for other topics than `orders`. */
+  readonly otherTimers = new Map<string, number>();
+  timerFiledOffset = 0;
+  /** By topic and then by group. */
+  requestModes: Record<string, Record<string, { mode: string }>> = {};
   timerLagSeconds = 0;
   /** The time up to which the timer wheel has delivered, by its checkpoint. */
   timerReadWallMs = 0;
@@ -94,7 +111,11 @@ export class AdminBroker {
   /** So many of each queue's messages arrive only after the answer about a consumer group's offsets. */
   writtenAfterConsumeStats = 0;
   /** Of all members, as a broker words them. */
-  memberTraits: { readonly consumeType?: string; readonly messageModel?: string } = {};
+  memberTraits: {
+    readonly consumeType?: string;
+    readonly messageModel?: string;
+    readonly subscriptionTable?: object;
+  } = {};
   /** The statistics in each member's report, by topic. */
   statusTable: Record<string, Record<string, number>> = {};
   useServerSideResetOffset = true;
@@ -106,6 +127,9 @@ export class AdminBroker {
   hasPullOffsets = false;
   /** The id that it tells when it is asked for its epochs, which is 0 for a master. With null, it refuses that question. */
   brokerId: number | null = null;
+
+  /** The messages of `store`. Their position here is their offset in the commit log, less one. */
+  readonly #log: (StoredRecord & { readonly topic: string; readonly queueOffset: number })[] = [];
 
   private constructor(name: string, server: ScriptedBroker) {
     this.name = name;
@@ -124,10 +148,46 @@ export class AdminBroker {
     return this.server.requests.filter((request) => request.code === code).length;
   }
 
+  /** Appends messages to queue 0 of a topic. Unlike other messages of the mock, each is read back as it is given here. */
+  store(topic: string, record: StoredRecord, count = 1): void {
+    const from = this.#log.filter((one) => one.topic === topic).length;
+    for (let at = 0; at < count; at += 1) this.#log.push({ ...record, topic, queueOffset: from + at });
+    if (topic === 'SCHEDULE_TOPIC_XXXX') this.delayed.written = from + count;
+    else this.topics.set(topic, { ...PLAIN, readQueueNums: 1, writeQueueNums: 1 });
+    this.extents.set(topic, { minOffset: 0, maxOffset: from + count });
+  }
+
+  #storedAnswer(code: number, field: (name: string) => string): ResponseParts | null {
+    if (!this.#log.some(({ topic }) => topic === field('topic'))) return null;
+    if (code === ADMIN_REQUEST.searchOffset) return okWith({ offset: 0 });
+    const viewed = code === ADMIN_REQUEST.viewMessage ? this.#log[Number(field('offset')) - 1] : undefined;
+    if (viewed !== undefined)
+      return {
+        code: RESPONSE.success,
+        body: storedMessage(viewed.properties ?? {}, viewed.body, viewed.queueOffset),
+      };
+    if (code !== ADMIN_REQUEST.queryConsumeQueue) return null;
+    const from = Number(field('index'));
+    const until = Math.min(
+      from + Number(field('count')),
+      from - (from % ENTRIES_PER_FILE) + ENTRIES_PER_FILE,
+    );
+    const queueData = this.#log.flatMap(({ topic, queueOffset, tagsCode = 0 }, at) =>
+      topic === field('topic') && queueOffset >= from && queueOffset < until
+        ? { physicOffset: at + 1, physicSize: 100, tagsCode }
+        : [],
+    );
+    return ok({ queueData });
+  }
+
   #answer(request: RemotingCommand): ResponseParts {
     if (this.refusedCodes.has(request.code)) return { code: RESPONSE.systemError, remark: 'not today' };
     const field = (name: string): string => request.fields.get(name) ?? '';
+    const stored = this.#storedAnswer(request.code, field);
+    if (stored !== null) return stored;
     switch (request.code) {
+      case ADMIN_REQUEST.getAllRequestModes:
+        return ok({ messageRequestModeMap: this.requestModes });
       case ADMIN_REQUEST.getAllTopics:
         return ok({ topicConfigTable: Object.fromEntries(this.topics) });
       case ADMIN_REQUEST.getAllGroups:
@@ -166,7 +226,11 @@ export class AdminBroker {
       case ADMIN_REQUEST.getTimerMetrics:
         return this.timers === null
           ? { code: RESPONSE.systemError, remark: 'The timer message store is null' }
-          : ok({ timingCount: { orders: { count: this.timers } } });
+          : ok({
+              timingCount: Object.fromEntries(
+                [['orders', this.timers], ...this.otherTimers].map(([topic, count]) => [topic, { count }]),
+              ),
+            });
       case ADMIN_REQUEST.searchOffset:
         return okWith({ offset: Math.ceil(Number(field('timestamp')) / 1_000) });
       case ADMIN_REQUEST.getOldestStoreTime:
@@ -271,7 +335,7 @@ export class AdminBroker {
       case ADMIN_REQUEST.getRuntimeInfo:
         return ok({ table: { ...USAGE, timerReadBehind: String(this.timerLagSeconds) } });
       case ADMIN_REQUEST.getTimerCheckpoint:
-        return { code: RESPONSE.success, body: timerCheckpoint(this.timerReadWallMs) };
+        return { code: RESPONSE.success, body: timerCheckpoint(this.timerReadWallMs, this.timerFiledOffset) };
       case ADMIN_REQUEST.queryConsumeQueue: {
         const entry = { physicOffset: 0, physicSize: this.stored.size, tagsCode: this.stored.dueMs };
         return ok({ queueData: Array.from({ length: 8 }, () => entry) });

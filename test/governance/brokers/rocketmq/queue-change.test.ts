@@ -1,63 +1,16 @@
 /** Growing, shrinking and moving a RocketMQ topic, from the command line to scripted brokers. The test runs each round. */
 import assert from 'node:assert/strict';
-import { afterEach, type TestContext, test } from 'node:test';
-import type { TimerPort } from '../../../../src/core/node/ports.ts';
+import { afterEach, test } from 'node:test';
 import { groupName } from '../../../../src/core/primitives/identifiers.ts';
 import { systemTimers } from '../../../../src/platform/clock.ts';
 import { ADMIN_REQUEST } from '../../../../src/rocketmq/wire/codes.ts';
 import { BROKER_A, BROKER_B, elect } from '../../../core/state/broker-set-fixture.ts';
 import { closeListeners } from '../../../http/listener-fixture.ts';
 import { eventually } from '../../../support/eventually.ts';
-import { type AdminBroker, PLAIN } from './admin-broker.ts';
-import { commandsAt, twoSets } from './two-sets.ts';
+import { PLAIN } from './admin-broker.ts';
+import { countsAt, orders, ROUND_MS } from './changing-orders.ts';
 
 afterEach(closeListeners);
-
-/** Clients poll every 30 s, so each wait of a change takes two or three rounds. */
-const ROUND_MS = 35_000;
-
-/** Without timers, the leader's worker does a round only when it is asked what the change waits for. */
-const NEVER: TimerPort = { after: () => () => undefined };
-
-const countsAt = ({ topics }: AdminBroker): string => {
-  const { readQueueNums, writeQueueNums, perm } = topics.get('orders') ?? {};
-  return perm === undefined ? 'none' : `${readQueueNums}/${writeQueueNums}${perm === 4 ? ' closed' : ''}`;
-};
-
-/** `orders` has 2 queues on broker-a only. `billing` has read queue 0, and is 3 messages behind in queue 1. */
-async function orders(t: TestContext, timers: TimerPort = NEVER) {
-  const world = await twoSets(t, timers);
-  const { master, slave, other, node, port, time, commit, register } = world;
-  const status = node.status.bind(node);
-  node.status = () => ({ ...status(), role: 'leader', leader: status().node });
-  commit({ type: 'naming.deleteTopic', topic: 'orders', cluster: null });
-  other.topics.clear();
-  for (const broker of [master, slave]) {
-    broker.topics.set('orders', { ...PLAIN, readQueueNums: 2, writeQueueNums: 2 });
-    broker.groups.set('billing', { retryMaxTimes: 3 });
-    broker.extents
-      .set('orders', { minOffset: 0, maxOffset: 5 })
-      .set('orders/1', { minOffset: 0, maxOffset: 5 });
-    broker.offsets.set('orders@billing', 5).set('orders@billing/1', 2);
-  }
-  for (const broker of [master, slave, other]) broker.showsAllQueues = true;
-  const masters = [master, other];
-  const registerAll = (): void => {
-    for (const broker of masters) register(broker);
-  };
-  registerAll();
-  const phase = (): string => node.store.rocketmqQueueChanges.get('orders')?.phase ?? 'over';
-  /** Runs rounds until the phase, followed by what the last round waited for, is as expected. */
-  const reach = (expected: RegExp): Promise<unknown> =>
-    eventually(String(expected), async () => {
-      time.nowMs += ROUND_MS;
-      const sinceIndex = node.store.rocketmqQueueChanges.get('orders')?.sinceIndex ?? 0;
-      const found = await port.queueChangeObstacles({ key: 'orders', sinceIndex });
-      registerAll();
-      assert.match(`${phase()}: ${found.ok ? found.value.join('; ') : found.refusal.message}`, expected);
-    });
-  return { ...world, masters, reach, pollux: await commandsAt(world) };
-}
 
 test('new queues get offsets and time for consumers before they take writes', async (t) => {
   const { master, slave, node, pollux, reach } = await orders(t);
@@ -86,7 +39,8 @@ test('new queues get offsets and time for consumers before they take writes', as
 
 test('an old queue stays until it is read and its delayed messages are due, and opens again for a late one', async (t) => {
   const { master, pollux, reach } = await orders(t);
-  Object.assign(master.delayed, { written: 4, delivered: 3 });
+  master.store('SCHEDULE_TOPIC_XXXX', { properties: { REAL_TOPIC: 'orders', REAL_QID: '1' } }, 4);
+  master.delayed.delivered = 3;
   master.timers = 2;
   await pollux('topic set orders --queues broker-a=1 --no-wait');
   await reach(/^draining: producers have time/);
@@ -98,15 +52,15 @@ test('an old queue stays until it is read and its delayed messages are due, and 
   );
   await pollux('consumer-group skip billing --to now');
   master.timers = 0;
-  await reach(/^draining: broker-a has yet to deliver 1 delayed message[^;]*$/);
-  Object.assign(master.delayed, { written: 9, delivered: 4 });
+  await reach(/^draining: broker-a has yet to deliver 1 delayed message to old queues; [^;]*$/);
+  master.store('SCHEDULE_TOPIC_XXXX', { properties: { REAL_TOPIC: 'orders', REAL_QID: '0' } }, 5);
+  master.delayed.delivered = 4;
   await reach(/^closing: the old queues are closed/);
   assert.equal(countsAt(master), '1/1');
   master.extents.set('orders/1', { minOffset: 0, maxOffset: 6 });
   await reach(/^draining: billing has 1 unread/);
   assert.equal(countsAt(master), '2/1');
   master.offsets.set('orders@billing/1', 6);
-  master.delayed.delivered = 9;
   await reach(/^over/);
   assert.equal(countsAt(master), '1/1');
 });

@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { accepted, refused } from '../../../../src/core/primitives/refusal.ts';
 import type { BrokerHost } from '../../../../src/governance/brokers/host.ts';
+import { ownPendingCheck } from '../../../../src/governance/brokers/rocketmq/pending/orders.ts';
 import {
   keepClosed,
   remainder,
@@ -9,7 +10,7 @@ import {
   setWritable,
 } from '../../../../src/governance/brokers/rocketmq/side.ts';
 import type { Closing } from '../../../../src/governance/topics/closings.ts';
-import type { DelayLevelEnds, Side } from '../../../../src/governance/topics/sides.ts';
+import type { Side } from '../../../../src/governance/topics/sides.ts';
 import { ADMIN_REQUEST } from '../../../../src/rocketmq/wire/codes.ts';
 import { eventually } from '../../../support/eventually.ts';
 import { AdminBroker, PLAIN } from './admin-broker.ts';
@@ -29,7 +30,10 @@ async function brokerSet(t: TestContext) {
   const slave = await AdminBroker.start(t, SET);
   const addresses = { masterAddress: master.server.address, slaveAddresses: [slave.server.address] };
   const host = {
-    node: { setBrokers: async () => accepted({ cluster: 'lab', ...addresses }) },
+    node: {
+      setBrokers: async () => accepted({ cluster: 'lab', ...addresses }),
+      setFacts: async () => accepted({ cluster: 'lab', ...addresses, settled: [] }),
+    },
     brokers: {
       accessOfCluster: () => ({ account: null, tls: null, settings: { account: 'account', tls: 'tls' } }),
       mayDial: () => true,
@@ -38,22 +42,25 @@ async function brokerSet(t: TestContext) {
   return { master, slave, host };
 }
 
-test('a message with a delay level holds a move up until the master has delivered it', async (t) => {
+test('a move to another kind of broker waits for delayed messages, open transactions and dead letters', async (t) => {
   const { master, host } = await brokerSet(t);
-  const read = async (delayedUpTo?: DelayLevelEnds) => {
-    const found = await remainder(host, OLD_SIDE, undefined, delayedUpTo);
+  const check = ownPendingCheck(host);
+  const obstacles = async (upTo?: Map<number, number>): Promise<string> => {
+    const side = { ...OLD_SIDE, cluster: 'lab', readers: ['billing'] };
+    const found = await remainder(host, check, side, upTo);
     assert.ok(found.ok, JSON.stringify(found));
-    return found.value;
+    return found.value.obstacles.join('\n');
   };
-  master.delayed.written = 2;
-  const { obstacles, delayEnds } = await read();
-  assert.match(obstacles.join(), /has yet to deliver 2 delayed messages/);
+  master.store('SCHEDULE_TOPIC_XXXX', { properties: { REAL_TOPIC: 'orders' } }, 2);
+  master.store('SCHEDULE_TOPIC_XXXX', { properties: { REAL_TOPIC: 'refunds' } }, 7);
+  assert.match(await obstacles(), /has yet to deliver 2 delayed messages/);
+  master.delayed.delivered = 2;
+  assert.equal(await obstacles(), '');
 
-  Object.assign(master.delayed, { written: 9, delivered: 2 });
-  assert.deepEqual((await read(delayEnds)).obstacles, []);
-  // A new master may lack the last messages of the former one.
-  Object.assign(master.delayed, { written: 1, delivered: 1 });
-  assert.deepEqual((await read(delayEnds)).obstacles, []);
+  master.store('RMQ_SYS_TRANS_HALF_TOPIC', { properties: { REAL_TOPIC: 'orders' } });
+  master.store('%DLQ%billing', { properties: { RETRY_TOPIC: 'orders' } });
+  assert.match(await obstacles(), /1 open transaction.*\nbilling has 1 dead letter/);
+  assert.equal(await obstacles(new Map()), '', 'an aborted move leaves the topic here');
 });
 
 test('a topic is not closed until a slave that refuses the request has copied the permission', async (t) => {

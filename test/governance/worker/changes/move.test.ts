@@ -9,12 +9,7 @@ import {
   EXTERNAL_LIMITS,
   type Procedure,
 } from '../../../../src/governance/brokers/port.ts';
-import {
-  type DelayLevelEnds,
-  type EndOffsets,
-  remainderOf,
-  type Side,
-} from '../../../../src/governance/topics/sides.ts';
+import { type EndOffsets, remainderOf, type Side } from '../../../../src/governance/topics/sides.ts';
 import { moveProcedure } from '../../../../src/governance/worker/changes/move.ts';
 import type { FeaturePorts } from '../../../../src/governance/worker/feature.ts';
 import type { NodeSide } from '../../../../src/governance/worker/node-side/ports.ts';
@@ -43,8 +38,7 @@ class FakeBroker {
   read = { audit: 0, billing: 0 };
   settleMs = 0;
   closeDelayMs = 0;
-  delayLevelEnd = 0;
-  delayedUpTo: DelayLevelEnds | undefined;
+  areWritesOver = false;
 
   async provision() {
     return this.#answer(null);
@@ -59,16 +53,15 @@ class FakeBroker {
     return this.failsToClose && !isWritable ? refused('timedOut', 'One broker is silent.') : this.#answer({});
   }
 
-  async remainder(side: Side, upTo?: EndOffsets, delayedUpTo?: DelayLevelEnds) {
-    this.delayedUpTo = delayedUpTo;
+  async remainder(side: Side, upTo?: EndOffsets, areWritesOver = false) {
+    this.areWritesOver = areWritesOver;
     const { written, settleMs, closeDelayMs } = this;
     const positions = Object.entries(this.read).map(([consumerGroup, read]) => ({
       consumerGroup,
       backlog: written - read,
     }));
     return this.#answer({
-      ...remainderOf(side, [{ queue: 0, written, positions }], [], upTo),
-      delayEnds: new Map([['set', [this.delayLevelEnd]]]),
+      ...remainderOf(side, [{ queue: 0, written, positions }], upTo),
       settleMs,
       closeDelayMs,
     });
@@ -272,13 +265,11 @@ test("a former leader's round of an earlier phase does not reopen the old side",
   assert.equal(move.from.isWritable, false);
 });
 
-test('delayed messages count if they arrive while the old side may still store writes, and later ones do not', async () => {
+test('the old side is told when it can store no further write', async () => {
   const move = new Move();
   move.from.closeDelayMs = 5_000;
   await move.run(4);
-  move.from.delayLevelEnd = 1;
+  assert.equal(move.from.areWritesOver, false);
   await move.run();
-  move.from.delayLevelEnd = 2;
-  await move.run();
-  assert.deepEqual(move.from.delayedUpTo?.get('set'), [1]);
+  assert.equal(move.from.areWritesOver, true);
 });

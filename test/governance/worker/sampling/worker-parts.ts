@@ -63,6 +63,7 @@ export function workerParts(
     pace: new SearchPace(clock),
     findInTail: async () => null,
     kafkaCaches: newKafkaCaches(),
+    checkPending: async () => NOT_RECONCILED,
     setKeeper: { reconcile: async () => NOT_RECONCILED, lastResult: () => NOT_RECONCILED },
   };
   const results: SharedResults = new SharedResults({

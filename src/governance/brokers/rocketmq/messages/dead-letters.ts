@@ -10,7 +10,7 @@ import { nextOutside, type OffsetSet } from '../../../../core/primitives/offset-
 import { accepted, type Refusal, type Result, refused } from '../../../../core/primitives/refusal.ts';
 import type { Command } from '../../../../core/state/command.ts';
 import type { SettledLetters } from '../../../../core/state/rocketmq/broker-set-state.ts';
-import { DEAD_LETTER_PREFIX, popRetryTopics } from '../../../../core/state/rocketmq/topic-queries.ts';
+import { DEAD_LETTER_PREFIX } from '../../../../core/state/rocketmq/topic-queries.ts';
 import { withSettled } from '../../../../core/state/settled-offsets.ts';
 import type { TopicPlace } from '../../../../core/state/topic-view.ts';
 import type { StoredMessage } from '../../../../rocketmq/wire/messages/stored.ts';
@@ -27,6 +27,7 @@ import type { Subscription } from '../../port.ts';
 import { readExtents } from '../requests.ts';
 import {
   bodyOf,
+  hasFailedIn,
   idOf,
   keyOf,
   openLetters,
@@ -189,14 +190,10 @@ export class RocketmqLetters {
     return accepted(null);
   }
 
-  #isOpen(settled: OffsetSet, { properties, queueOffset }: StoredMessage): boolean {
+  #isOpen(settled: OffsetSet, letter: StoredMessage): boolean {
     const { topic, consumerGroup } = this.#of;
-    // The broker records the topic from which the message was read last. For POP, that may be the retry topic.
-    const origins = [topic, ...popRetryTopics(consumerGroup, topic)];
-    return (
-      origins.includes(properties.get('RETRY_TOPIC') ?? '') &&
-      nextOutside(settled, queueOffset) === queueOffset
-    );
+    const { queueOffset } = letter;
+    return hasFailedIn(topic, consumerGroup, letter) && nextOutside(settled, queueOffset) === queueOffset;
   }
 
   async #find(

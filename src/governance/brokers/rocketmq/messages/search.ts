@@ -12,6 +12,7 @@ import type { BrokerHost } from '../../host.ts';
 import type { SearchPace } from '../../search-pace.ts';
 import { type Looked, NOTHING, type Searcher, type SearchLookup, shareOf } from '../../search-step.ts';
 import { SCHEDULE_TOPIC } from '../old-queues.ts';
+import { TIMER_TOPIC } from '../pending/timer-wheel.ts';
 import { askForEach, readExtents } from '../requests.ts';
 import {
   idOf,
@@ -27,8 +28,6 @@ import { hasIndexGap } from './index-gaps.ts';
 import { lifeAtSet } from './life.ts';
 import { locateOffsetId } from './offset-ids.ts';
 import { HALF_TOPIC, transactionFate } from './transactions.ts';
-
-const TIMER_TOPIC = 'rmq_sys_wheel_timer';
 
 async function livesOf(at: AtSet, messages: readonly StoredMessage[]): Promise<Result<MessageLife[]>> {
   const lives: MessageLife[] = [];

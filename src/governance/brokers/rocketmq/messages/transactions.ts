@@ -17,7 +17,7 @@ const OP_TOPIC = 'RMQ_SYS_TRANS_OP_HALF_TOPIC';
  * The key of the offsets of the broker's transaction checker. Its offset moves past a half message once the transaction
  * has ended, or the message has been stored again.
  */
-const CHECKER = `${HALF_TOPIC}@CID_RMQ_SYS_TRANS`;
+export const CHECKER = `${HALF_TOPIC}@CID_RMQ_SYS_TRANS`;
 
 /** `fate` has no values for transactions, so each state uses the closest one, and `transaction` has the exact state. */
 const FATES = {

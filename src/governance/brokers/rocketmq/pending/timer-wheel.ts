@@ -1,0 +1,35 @@
+/** Reads how far a master's timer wheel has got. It holds the timer messages, and the checkpoints of POP consumers. */
+import { accepted, type Result, refused } from '../../../../core/primitives/refusal.ts';
+import type { AdminConnection } from '../../../../rocketmq/client/admin-connection.ts';
+import { ADMIN_REQUEST } from '../../../../rocketmq/wire/codes.ts';
+import {
+  timerFiledOffsetOf,
+  timerMetricsSchema,
+  timerReadWallMsOf,
+} from '../../../../rocketmq/wire/messages/admin.ts';
+
+/** A broker stores each timer in this topic first, and files it in the wheel a moment later. */
+export const TIMER_TOPIC = 'rmq_sys_wheel_timer';
+
+export type TimerWheel = {
+  /** The time, by the broker's clock, up to which the wheel has delivered. */
+  readonly readWallMs: number;
+  /** The offset in `TIMER_TOPIC` before which all timers are filed. */
+  readonly filedOffset: number;
+  /** The filed timers of a topic. RocketMQ 5.1.4 counts one too few for each timer that was due before it was filed. */
+  countOf(topic: string): number;
+};
+
+export async function readTimerWheel(master: AdminConnection): Promise<Result<TimerWheel>> {
+  // Read the checkpoint first, so that the counts include every timer before its offset.
+  const checkpoint = await master.ask({ code: ADMIN_REQUEST.getTimerCheckpoint });
+  if (!checkpoint.ok) return checkpoint;
+  const readWallMs = timerReadWallMsOf(checkpoint.value);
+  const filedOffset = timerFiledOffsetOf(checkpoint.value);
+  if (readWallMs === null || filedOffset === null)
+    return refused('brokerRefused', `The timer checkpoint of ${master.address} has an unknown form.`);
+  const metrics = await master.read(timerMetricsSchema, { code: ADMIN_REQUEST.getTimerMetrics });
+  if (!metrics.ok) return metrics;
+  const countOf = (topic: string): number => metrics.value.timingCount.get(topic)?.count ?? 0;
+  return accepted({ readWallMs, filedOffset, countOf });
+}
