@@ -11,6 +11,7 @@ import { LIMIT_ROWS } from './rows/limits.ts';
 import { LOST_IDC_ROWS } from './rows/lost-idc.ts';
 import { NEAR_SHORT_ROW } from './rows/near.ts';
 import { NEW_TIER_ROW } from './rows/new-tier.ts';
+import { PENDING_MESSAGE_ROWS } from './rows/pending-messages.ts';
 import { PROBED_GAPS_ROW } from './rows/probed-gaps.ts';
 import { QUEUE_CHANGE_ROW } from './rows/queue-changes.ts';
 import { REDELIVERY_ROWS } from './rows/redelivery.ts';
@@ -28,6 +29,7 @@ const rows = [
   ...LIMIT_ROWS,
   NEAR_SHORT_ROW,
   QUEUE_CHANGE_ROW,
+  ...PENDING_MESSAGE_ROWS,
   PROBED_GAPS_ROW,
   ...SECURED_ROWS,
   NEW_TIER_ROW,

@@ -131,6 +131,7 @@ test("a failed message holds the topic through its retries and as a dead letter,
   await waits(
     /billing has 2 dead letters on broker-a, .*: pollux topic dead-letters list orders billing --cluster/,
   );
+  assert.match(await pollux(DRAIN, 1), /busy: The queues of orders are being changed/);
   await pollux('topic dead-letters drop orders billing broker-a:0-2');
   await waits(/billing has 1 dead letter on/);
   await pollux('topic dead-letters drop orders billing --all');
