@@ -13,6 +13,7 @@ const CHECKER = `${HALF}@CID_RMQ_SYS_TRANS`;
 const TIMERS = 'rmq_sys_wheel_timer';
 const REVIVE = 'rmq_sys_REVIVE_LOG_lab';
 const DRAIN = 'group drain broker-a --to broker-b --no-wait';
+const HOUR_MS = 3_600_000;
 const NOW_MS = 1_700_000_000_000;
 const { recordsPerRound } = GOVERNANCE_LIMITS.sweep;
 
@@ -63,18 +64,19 @@ test('a transaction that a late producer opens brings the old queues back', asyn
 });
 
 test('a popped message holds the topic until the broker has revived it, and the group has read it again', async (t) => {
-  const { master, pollux, reach, waits } = await readOrders(t);
-  master.store(TIMERS, checkpointOf('orders', 600_000));
-  master.store(TIMERS, checkpointOf('refunds', 7_200_000), 2 * recordsPerRound);
+  const { master, time, pollux, reach, waits } = await readOrders(t);
+  master.store(TIMERS, checkpointOf('orders', 10 * HOUR_MS));
+  master.store(TIMERS, checkpointOf('refunds', 12 * HOUR_MS), 2 * recordsPerRound);
   master.timerFiledOffset = 1 + 2 * recordsPerRound;
   master.otherTimers.set(REVIVE, master.timerFiledOffset);
   await pollux(DRAIN);
   await waits(
-    /billing may hold unacknowledged POP messages of broker-a, whose invisible time ends in 10 min/,
+    /billing may hold unacknowledged POP messages of broker-a, whose invisible time ends in [\d.]+ h/,
   );
 
-  master.store(REVIVE, checkpointOf('orders', 600_000));
-  master.timerReadWallMs += 700_000;
+  master.store(REVIVE, checkpointOf('orders', 10 * HOUR_MS));
+  master.timerReadWallMs += 10 * HOUR_MS + 100_000;
+  time.nowMs += 10 * HOUR_MS;
   await waits(/billing may hold unacknowledged POP messages of broker-a, whose invisible time ends now/);
 
   // An acknowledgement behind the last checkpoint stays unread for ever.
@@ -83,7 +85,7 @@ test('a popped message holds the topic until the broker has revived it, and the 
   master.offsets.set(`${REVIVE}@CID_RMQ_SYS_REVIVE_GROUP`, 0);
   await waits(/billing has 1 unread message in old queues on broker-a$/);
 
-  master.store(TIMERS, checkpointOf('%RETRY%billing_orders', 760_000));
+  master.store(TIMERS, checkpointOf('%RETRY%billing_orders', 10 * HOUR_MS + 160_000));
   master.offsets.set('%RETRY%billing_orders@billing', 1);
   await waits(/billing may hold unacknowledged POP messages/);
   master.timerReadWallMs += 100_000;

@@ -37,6 +37,7 @@ async function brokerSet(t: TestContext) {
     brokers: {
       accessOfCluster: () => ({ account: null, tls: null, settings: { account: 'account', tls: 'tls' } }),
       mayDial: () => true,
+      clock: { now: () => ({ wallMs: 0 }) },
     },
   } as unknown as BrokerHost;
   return { master, slave, host };

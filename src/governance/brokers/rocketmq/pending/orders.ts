@@ -55,7 +55,8 @@ export function ownPendingCheck(host: BrokerHost): PendingCheck {
       const read = await readOffsets(master);
       if (!read.ok) return read;
       const sdkReaders = isSdkTopic ? readers : facts.proxiedGroups;
-      const known = { offsets: read.value.offsetTable, sdkReaders, settledLetters: facts.settled };
+      const { wallMs } = host.brokers.clock.now();
+      const known = { offsets: read.value.offsetTable, sdkReaders, wallMs, settledLetters: facts.settled };
       const found = await watch.check({ master, cluster, topic, set, oldQueues, readers, ...known }, stage);
       return found.ok ? accepted({ ...found.value, cost: costOf(master) }) : found;
     });

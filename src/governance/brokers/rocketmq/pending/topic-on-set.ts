@@ -12,6 +12,8 @@ export type RetiringTopic = Pick<TopicAtMaster, 'master' | 'set' | 'topic' | 'of
   readonly readers: readonly string[];
   /** Those of the readers that use pollux's SDK. */
   readonly sdkReaders: readonly string[];
+  /** The node's time, only for texts. The wheel's own time can be days behind after a broker's first start. */
+  readonly wallMs: number;
   readonly settledLetters: readonly SettledLetters[];
 };
 

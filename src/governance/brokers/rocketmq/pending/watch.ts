@@ -95,6 +95,6 @@ export class PendingWatch {
     const swept = await this.#checkpoints.advance(at, groups.value, { properties, wheel }, consumption);
     if (!swept.ok) return swept;
     const { found, unread } = swept.value;
-    return accepted({ obstacles: checkpointTexts(at, found, wheel.readWallMs), unread });
+    return accepted({ obstacles: checkpointTexts(at, found, at.wallMs), unread });
   }
 }
