@@ -8,7 +8,7 @@ import { notCurrent, propose } from './asking.ts';
 import type { NowOrLater, RemotingCall, RocketmqListenerView } from './command.ts';
 import { textIn } from './names.ts';
 import type { RocketmqListenerPorts } from './ports.ts';
-import { type Sender, senderOf } from './senders.ts';
+import { type ClaimedBroker, senderOf } from './senders.ts';
 import { brokerSecretOf, isSignedWith } from './signatures.ts';
 
 type Ports = Pick<RocketmqListenerPorts, 'mayJoin' | 'onRefusedHost'>;
@@ -60,7 +60,7 @@ export class Admission {
   }
 
   /** Why the host may not send this request, and what to do about that. Null if it may. */
-  #objection(sender: Sender, host: string): string | null {
+  #objection(sender: ClaimedBroker, host: string): string | null {
     const { hosts } = this.#listener;
     const { name, address } = sender;
     if (hosts.hostsOf(sender).includes(host)) return null;
@@ -72,13 +72,13 @@ export class Admission {
   }
 
   /** A known broker outside the ranges would be refused after its own restart, or behind NAT after this node's. */
-  #isWorthStoring(sender: Sender, host: string): boolean {
+  #isWorthStoring(sender: ClaimedBroker, host: string): boolean {
     const { nodeApi, gate, hosts } = this.#listener;
     if (this.#ports.mayJoin(host) || admitsEveryHost(nodeApi.state()) || !gate.isCurrent()) return false;
     return hosts.isKnown(sender) && !hosts.storedHostsOf(sender).includes(host);
   }
 
-  #inherit({ name, address }: Sender, host: string): void {
+  #inherit({ name, address }: ClaimedBroker, host: string): void {
     if (this.#inheriting.has(address)) return;
     this.#inheriting.set(address, true);
     void propose(this.#listener, { type: 'brokerSet.inheritHost', name, address, host }).then((done) => {

@@ -15,11 +15,11 @@ import type { RocketmqListenerPorts } from './ports.ts';
  * A load balancer or a NAT gateway can show each link at another host.
  */
 const SILENT_AFTER_MS = { nameServer: 65_000, controller: 5_000, plugIn: 5_000, rates: 5_000 } as const;
-export type Link = keyof typeof SILENT_AFTER_MS;
-const LINKS = Object.keys(SILENT_AFTER_MS) as readonly Link[];
+export type LinkKind = keyof typeof SILENT_AFTER_MS;
+const LINKS = Object.keys(SILENT_AFTER_MS) as readonly LinkKind[];
 
 /** The links on which a broker talks to its controller. */
-export const controllerLinksOf = (broker: Broker | undefined): readonly Link[] =>
+export const controllerLinksOf = (broker: Broker | undefined): readonly LinkKind[] =>
   broker?.hasPlugIn ? ['controller', 'plugIn'] : ['controller'];
 
 export type BrokerAt = {
@@ -27,7 +27,7 @@ export type BrokerAt = {
   /** The broker's address for clients. Empty if a request names no broker that has one. */
   readonly address: string;
   /** The links whose hosts count. */
-  readonly links: readonly Link[];
+  readonly links: readonly LinkKind[];
 };
 
 type Connection = { readonly host: string; isOpen(): boolean };
@@ -51,7 +51,7 @@ type Addresses = Pick<Broker, 'address' | 'haAddress'>;
 const ownHostsOf = (broker: Addresses | undefined): readonly string[] =>
   [broker?.address, broker?.haAddress].flatMap((address) => hostOf(address ?? '') ?? []);
 
-const keyOf = ({ name, address }: BrokerAt, link: Link): string => `${link} ${name} ${address}`;
+const keyOf = ({ name, address }: BrokerAt, link: LinkKind): string => `${link} ${name} ${address}`;
 
 type Ports = Pick<RocketmqListenerPorts, 'nodeApi' | 'clock'>;
 
@@ -118,7 +118,7 @@ export class BrokerHosts {
     return this.#contact(broker, 'plugIn')?.keyDigest ?? null;
   }
 
-  #contact(broker: BrokerAt, link: Link): Contact | undefined {
+  #contact(broker: BrokerAt, link: LinkKind): Contact | undefined {
     return this.#contacts.get(keyOf(broker, link));
   }
 

@@ -2,18 +2,18 @@
 import type { MetadataState } from '../../core/state/state.ts';
 import { REQUEST } from '../wire/codes.ts';
 import type { Fields, RemotingCommand } from '../wire/remoting-command.ts';
-import { type BrokerAt, controllerLinksOf, type Link } from './broker-hosts.ts';
+import { type BrokerAt, type LinkKind, controllerLinksOf } from './broker-hosts.ts';
 import { brokerNameIn, textIn, wholeIn } from './names.ts';
 
-export type Sender = BrokerAt & {
+export type ClaimedBroker = BrokerAt & {
   /** A periodic request shows from which host its link comes. Any other request is only checked against the links. */
   readonly isPeriodic: boolean;
 };
 
-type Reader = (fields: Fields, state: MetadataState) => Sender | null;
+type Reader = (fields: Fields, state: MetadataState) => ClaimedBroker | null;
 
 const byAddress =
-  (field: string, link: Link, kind: 'periodic' | 'single'): Reader =>
+  (field: string, link: LinkKind, kind: 'periodic' | 'single'): Reader =>
   (fields) => {
     const name = brokerNameIn(textIn(fields, 'brokerName'));
     // A check code has a time after the address.
@@ -41,7 +41,7 @@ const ofRateHook: Reader = (fields, { registrations }) => {
 };
 
 /** For requests that only ask, and that can bypass a load balancer. Every host that may join the set may send them. */
-const noLinks = (): readonly Link[] => [];
+const noLinks = (): readonly LinkKind[] => [];
 
 const READERS: ReadonlyMap<number, Reader> = new Map([
   [REQUEST.registerBroker, byAddress('brokerAddr', 'nameServer', 'periodic')],
@@ -58,5 +58,5 @@ const READERS: ReadonlyMap<number, Reader> = new Map([
 ]);
 
 /** Null for a client's request, and for one without a valid set, which its command refuses. */
-export const senderOf = ({ code, fields }: RemotingCommand, state: MetadataState): Sender | null =>
+export const senderOf = ({ code, fields }: RemotingCommand, state: MetadataState): ClaimedBroker | null =>
   READERS.get(code)?.(fields, state) ?? null;
