@@ -117,6 +117,16 @@ const BUGS: Readonly<Record<string, SourceBug>> = {
     to: 'null',
   },
   "a handshake's tail is not kept": { file: 'store/LogTail', from: 'if (files != null)', to: 'if (false)' },
+  'a slave removes every user that its master lacks': {
+    file: 'metadata/BrokerAcl',
+    from: 'differing.retainAll(new HashSet<>(master.deletedUsers));',
+    to: 'differing.removeAll(master.users.keySet());',
+  },
+  "a slave joins without its master's users": {
+    file: 'metadata/AclCopier',
+    from: 'readyConnection == connectionNumber.getAsLong()',
+    to: 'true',
+  },
   'a restart clears a fault': {
     file: 'comparison/OwnFault',
     from: '!Files.exists(file)',

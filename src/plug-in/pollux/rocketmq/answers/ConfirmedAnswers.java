@@ -72,7 +72,7 @@ public final class ConfirmedAnswers implements Processors.Interceptor {
     return null;
   }
 
-  /** All requests of a slave's plug-in have this one code; see {@code MasterClient}. */
+  /** Except for the copy of the ACL, all requests of a slave's plug-in have this one code; see {@code MasterClient}. */
   private RemotingCommand takeFromSlave(ChannelHandlerContext connection, RemotingCommand request) {
     if (Processors.fieldOf(request, ComparisonProtocol.STEP) != null) return comparison.take(connection, request);
     if (Processors.fieldOf(request, MetadataCopier.WANTS_METADATA) != null) return metadata.take(connection, request);

@@ -7,8 +7,8 @@ import org.apache.rocketmq.remoting.protocol.ResponseCode;
 import pollux.rocketmq.membership.SlaveKey;
 
 /**
- * Sends a slave's requests to the plug-in of its master. Each is RocketMQ's own request for all consumer offsets with
- * further fields, so the master's ACL applies to it as usual, and needs no further right.
+ * Sends a slave's requests to the plug-in of its master. Each is one of RocketMQ's own requests with further fields, so the
+ * master's ACL applies to it as usual.
  */
 public final class MasterClient {
   static final String SLAVE_ID = "polluxSlaveId";
@@ -23,8 +23,13 @@ public final class MasterClient {
     this.slaveId = slaveId;
   }
 
+  /** A request for all consumer offsets, for which a slave needs no further right. */
   public RemotingCommand newRequest() {
-    RemotingCommand request = RemotingCommand.createRequestCommand(RequestCode.GET_ALL_CONSUMER_OFFSET, null);
+    return newRequest(RequestCode.GET_ALL_CONSUMER_OFFSET);
+  }
+
+  public RemotingCommand newRequest(int code) {
+    RemotingCommand request = RemotingCommand.createRequestCommand(code, null);
     request.addExtField(SLAVE_ID, String.valueOf(slaveId));
     request.addExtField(SlaveKey.FIELD, SlaveKey.OWN);
     return request;

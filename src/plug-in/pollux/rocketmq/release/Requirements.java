@@ -23,6 +23,7 @@ public final class Requirements {
   private static final Pattern RELEASES_WITH_STALE_EPOCH = Pattern.compile("5\\.[1-3]\\.\\d+");
   /** They drop a POP message that was stored after its fetch began; see {@code RedeliveryBridge}. */
   private static final Pattern RELEASES_THAT_DROP_POP_MESSAGES = Pattern.compile("5\\.[12]\\.\\d+");
+  private static final Pattern RELEASES_WITHOUT_SECOND_ACL = Pattern.compile("5\\.[12]\\.\\d+");
   private static final String PROXY_MAIN_CLASS = "org.apache.rocketmq.proxy.ProxyStartup";
 
   private Requirements() {}
@@ -33,6 +34,11 @@ public final class Requirements {
 
   public static boolean sendsStaleEpoch() {
     return RELEASES_WITH_STALE_EPOCH.matcher(release()).matches();
+  }
+
+  /** Whether the release has ACL 2.0. */
+  static boolean hasSecondAcl() {
+    return !RELEASES_WITHOUT_SECOND_ACL.matcher(release()).matches();
   }
 
   public static boolean deletesTopicLists() {

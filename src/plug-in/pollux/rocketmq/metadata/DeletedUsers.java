@@ -1,0 +1,62 @@
+package pollux.rocketmq.metadata;
+
+import java.io.FileOutputStream;
+import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
+import java.util.List;
+import org.apache.rocketmq.remoting.protocol.RemotingSerializable;
+import pollux.rocketmq.support.BrokerLog;
+
+/**
+ * The names of the ACL users that were deleted in this broker set. A slave removes only these users. A master can lack other
+ * users by accident, as after it was elected with a new disk, and its slaves then have the last copies.
+ */
+final class DeletedUsers {
+  static final String FILE_NAME = "polluxDeletedUsers";
+  /** A slave that is down during more deletions keeps the users of the oldest ones. */
+  static final int MAX_NAMES = 10_000;
+
+  private final Path file;
+  /** Oldest first. */
+  private List<String> names = new ArrayList<>();
+
+  DeletedUsers(Path storeFolder) {
+    file = storeFolder.resolve(FILE_NAME);
+    if (!Files.exists(file)) return;
+    try {
+      for (String name : RemotingSerializable.decode(Files.readAllBytes(file), String[].class)) names.add(name);
+    } catch (IOException | RuntimeException failure) {
+      BrokerLog.LOG.warn("pollux: {} cannot be read, so a slave that has missed the deletion of an ACL user may keep it: {}", file, failure.toString());
+    }
+  }
+
+  List<String> names() {
+    return new ArrayList<>(names);
+  }
+
+  void add(String name) {
+    List<String> next = names();
+    next.remove(name);
+    next.add(name);
+    replace(next);
+  }
+
+  void replace(List<String> next) {
+    if (next.equals(names)) return;
+    names = new ArrayList<>(next.subList(Math.max(0, next.size() - MAX_NAMES), next.size()));
+    Path draft = file.resolveSibling(FILE_NAME + ".tmp");
+    try {
+      try (FileOutputStream output = new FileOutputStream(draft.toFile())) {
+        output.write(RemotingSerializable.encode(names));
+        output.getFD().sync();
+      }
+      Files.move(draft, file, StandardCopyOption.ATOMIC_MOVE);
+    } catch (IOException failure) {
+      // A full disk must not keep an operator from deleting a user. The running slaves get the name from memory.
+      BrokerLog.LOG.warn("pollux: {} cannot be written: {}", file, failure.toString());
+    }
+  }
+}
