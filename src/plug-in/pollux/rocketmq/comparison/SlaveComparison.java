@@ -51,7 +51,7 @@ public final class SlaveComparison extends SlaveLoop {
   private final OwnFault fault;
   /** Whether the set has no other slave with the plug-in. */
   private final BooleanSupplier isOnlySlave;
-  /** Whether the slave has its master's offsets, topics and groups. */
+  /** Whether the slave has its master's offsets, topics, groups and ACL users. */
   private final BooleanSupplier hasCopiedTables;
   private final Diagnosis diagnosis = new Diagnosis(new StoreEvidence());
   private long comparedConnection = -1;

@@ -24,6 +24,9 @@ import pollux.rocketmq.consumers.GroupMembers;
 import pollux.rocketmq.consumers.OffsetQueries;
 import pollux.rocketmq.consumers.RefusedRetries;
 import pollux.rocketmq.membership.SlaveConnections;
+import pollux.rocketmq.metadata.AclEdits;
+import pollux.rocketmq.metadata.AclFeed;
+import pollux.rocketmq.metadata.BrokerAcl;
 import pollux.rocketmq.metadata.MetadataFeed;
 import pollux.rocketmq.progress.OffsetFeed;
 import pollux.rocketmq.redelivery.DiskRoom;
@@ -65,6 +68,8 @@ public final class Installation implements BrokerAttachedPlugin {
   private final OffsetFeed offsets;
   private final MasterComparison comparison;
   private final MetadataFeed metadata;
+  private final BrokerAcl acl;
+  private final AclFeed aclFeed;
   private final TopicDeletion topicDeletion;
   private final StatusReport status;
   private final Recovery recovery;
@@ -80,8 +85,10 @@ public final class Installation implements BrokerAttachedPlugin {
     OwnFault fault = new OwnFault(Paths.get(store.getMessageStoreConfig().getStorePathRootDir()));
     SlaveConnections slaves = new SlaveConnections();
     timers = new Timers(broker, brokerStore);
-    replication = new ConsentHAService(broker, slaves, gate, brokerStore, fault, clientSends, timers);
-    offsets = new OffsetFeed(broker, replication, slaves, () -> MetadataFeed.versionOf(broker));
+    acl = BrokerAcl.of(broker);
+    replication = new ConsentHAService(broker, slaves, gate, brokerStore, fault, clientSends, timers, acl);
+    aclFeed = new AclFeed(acl, replication, slaves);
+    offsets = new OffsetFeed(broker, replication, slaves, () -> aclFeed.addVersionTo(MetadataFeed.versionOf(broker)));
     topicDeletion = new TopicDeletion(broker, replication, offsets, brokerStore);
     metadata = new MetadataFeed(broker, replication, slaves);
     ReadCheck readCheck = new ReadCheck(broker, brokerStore);
@@ -169,6 +176,8 @@ public final class Installation implements BrokerAttachedPlugin {
     GroupMembers.installIn(broker);
     topicDeletion.install();
     new RefusedRequests().installIn(broker);
+    new AclEdits(acl, replication).installIn(broker);
+    aclFeed.installIn(broker);
     new RollbackCheck(broker).install();
     clientSends.installIn(broker);
     status.installIn(broker);
@@ -189,6 +198,7 @@ public final class Installation implements BrokerAttachedPlugin {
     if (link != null) link.shutdown();
     offsets.shutdown();
     metadata.shutdown();
+    aclFeed.shutdown();
     comparison.shutdown();
   }
 

@@ -18,6 +18,7 @@ import pollux.rocketmq.membership.MasterEpoch;
 import pollux.rocketmq.membership.SlaveConnection;
 import pollux.rocketmq.membership.SlaveConnections;
 import pollux.rocketmq.membership.SlaveHosts;
+import pollux.rocketmq.metadata.BrokerAcl;
 import pollux.rocketmq.metadata.UncopiedTopics;
 import pollux.rocketmq.peers.MasterClient;
 import pollux.rocketmq.progress.ServiceProgress;
@@ -59,6 +60,7 @@ public final class ConsentHAService extends AutoSwitchHAService implements Role 
   private final OwnFault fault;
   private final ClientSends clientSends;
   private final Timers timers;
+  private final BrokerAcl acl;
   private final UncopiedTopics uncopiedTopics;
   private CompleteEpochFile epochFile;
   private volatile boolean hasStarted;
@@ -73,7 +75,8 @@ public final class ConsentHAService extends AutoSwitchHAService implements Role 
   private volatile Set<Long> requiredMembers;
 
   public ConsentHAService(
-      BrokerController broker, SlaveConnections slaves, WriteGate gate, BrokerStore brokerStore, OwnFault fault, ClientSends clientSends, Timers timers) {
+      BrokerController broker, SlaveConnections slaves, WriteGate gate, BrokerStore brokerStore, OwnFault fault, ClientSends clientSends, Timers timers,
+      BrokerAcl acl) {
     this.broker = broker;
     this.slaves = slaves;
     this.gate = gate;
@@ -81,6 +84,7 @@ public final class ConsentHAService extends AutoSwitchHAService implements Role 
     this.fault = fault;
     this.clientSends = clientSends;
     this.timers = timers;
+    this.acl = acl;
     uncopiedTopics = new UncopiedTopics(broker.getTopicConfigManager(), brokerStore.queues);
   }
 
@@ -211,7 +215,7 @@ public final class ConsentHAService extends AutoSwitchHAService implements Role 
   private void follow(String address, int masterEpoch) {
     masterAddress.follow(client, masterEpoch);
     stopFollowing();
-    Following next = new Following(new MasterClient(broker, address, getLocalBrokerId()), broker, brokerStore, client, fault, uncopiedTopics, slaves);
+    Following next = new Following(new MasterClient(broker, address, getLocalBrokerId()), broker, brokerStore, client, fault, uncopiedTopics, slaves, acl);
     following = next;
     next.start();
   }
