@@ -58,7 +58,7 @@ export type BrokerContent = {
 export type BrokerReading =
   | { readonly kind: 'unanswered' }
   /** The broker does not know the nodes' account, as after the loss of its store. */
-  | { readonly kind: 'lacksAccount'; readonly account: string }
+  | { readonly kind: 'lacksAccount' }
   | { readonly kind: 'refused'; readonly why: string }
   | ({ readonly kind: 'read' } & BrokerContent);
 
@@ -129,7 +129,7 @@ export class SetComparison {
     const master = set.brokers.find(({ id }) => id === set.master && id !== broker.id);
     const ofMaster = contentOf(readings, master?.id ?? null);
     if (reading?.kind === 'lacksAccount' && master !== undefined && usersIn(ofMaster) !== null)
-      return presumedLockouts(reading.account, master, usersIn(ofMaster));
+      return presumedLockouts(master, usersIn(ofMaster));
     const own = contentOf(readings, broker.id);
     if (own?.acl.kind === 'off') return [];
     const users = usersIn(own);
@@ -200,13 +200,9 @@ type Time = { readonly lackedBefore: ReadonlyMap<string, number>; readonly nowMs
  * The users of a slave that refuses the nodes cannot be listed. All that it should have are recorded, so that they are still
  * checked if an operator creates only the nodes' account, and the master is dead by then.
  */
-function presumedLockouts(account: string, master: Compared, ofMaster: Users | null): Lockout[] {
-  const users = new Set([
-    ...workingUsersOf(ofMaster),
-    ...lockoutsRecordedAt(master).map(({ user }) => user),
-    account,
-  ]);
-  return [...users].map((user) => ({ user, cause: user === account ? 'missing' : 'unchecked' }));
+function presumedLockouts(master: Compared, ofMaster: Users | null): Lockout[] {
+  const users = new Set([...workingUsersOf(ofMaster), ...lockoutsRecordedAt(master).map(({ user }) => user)]);
+  return [...users].map((user) => ({ user, cause: 'unchecked' }));
 }
 
 function lackedTopics({ topics: wanted }: BrokerContent, own: BrokerContent | null): string[] {

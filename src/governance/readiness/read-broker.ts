@@ -2,7 +2,7 @@
 
 import { accepted, type Refusal, type Result } from '../../core/primitives/refusal.ts';
 import type { AdminConnection } from '../../rocketmq/client/admin-connection.ts';
-import { unknownAccountIn } from '../../rocketmq/client/broker-access.ts';
+import { saysAccountIsUnknown } from '../../rocketmq/client/broker-access.ts';
 import { readBrokerConfig } from '../brokers/rocketmq/details/config.ts';
 import { readRuntimeInfo } from '../brokers/rocketmq/master-status.ts';
 import { type Connect, readGroups, readTopics } from '../brokers/rocketmq/requests.ts';
@@ -35,8 +35,7 @@ async function readContent(broker: AdminConnection, disk: DiskOrder): Promise<Re
 
 function readingOfFailure({ code, message }: Refusal): BrokerReading {
   if (code === 'brokerUnreachable') return { kind: 'unanswered' };
-  const account = unknownAccountIn(message);
-  return account === null ? { kind: 'refused', why: message } : { kind: 'lacksAccount', account };
+  return saysAccountIsUnknown(message) ? { kind: 'lacksAccount' } : { kind: 'refused', why: message };
 }
 
 export async function readReadiness(

@@ -17,6 +17,7 @@ import {
   deniedRightAdvice,
   LACKS_A_RIGHT,
   signed,
+  withoutAccountName,
 } from './broker-access.ts';
 import { dial, endpointOf } from './dial.ts';
 
@@ -142,7 +143,8 @@ export class AdminConnection {
     if (answer.code === RESPONSE.success) return accepted(answer);
     if (answer.code === emptyCode) return accepted({ ...answer, body: Buffer.from('{}') });
     const advice = accountAdvice(answer, access);
-    const remark = visibleText((answer.remark ?? `code ${answer.code}`).slice(0, REMARK_CHARACTERS));
+    const said = withoutAccountName(answer.remark ?? `code ${answer.code}`, access.account);
+    const remark = visibleText(said.slice(0, REMARK_CHARACTERS));
     // The advice for a missing ACL right names the right that elections need. The broker's own remark names the resource
     // that this request needs, so prefer it.
     const why = advice === null || advice.includes(LACKS_A_RIGHT) ? remark : advice;

@@ -35,9 +35,12 @@ export function signed(request: RequestContent, account: BrokerAccount | null): 
  */
 export const LACKS_A_RIGHT = 'lacks a right at the broker';
 
+const UNKNOWN_ACCOUNT = "the broker does not know the nodes' account.";
+
 /**
  * What the operator should change if the broker's ACL has refused the request; otherwise null. ACL 1.0 has no response
- * code for that, and names its exception in the remark.
+ * code for that, and names its exception in the remark. Readers and chats see the advice, so it names the account's setting, and
+ * not the account.
  */
 export function accountAdvice(
   { code, remark }: Pick<RemotingCommand, 'code' | 'remark'>,
@@ -47,22 +50,27 @@ export function accountAdvice(
   const isFirstVersion = code === RESPONSE.systemError && said.includes('AclException');
   if (!isFirstVersion && code !== RESPONSE.noPermission) return null;
   if (account === null) return `the broker asks for an account. Set ${setting}`;
-  const { accessKey } = account;
   if (/signature failed/i.test(said))
-    return `the broker has another secret key for ${accessKey}. Correct ${setting}.secretKey`;
+    return `the broker has another secret key for the nodes' account. Correct ${setting}.secretKey`;
   if (/No acl config|No PlainAccessResource|not found/.test(said)) {
-    const unknown = `the broker knows no account ${accessKey}.`;
-    if (isFirstVersion) return `${unknown} Add it to plain_acl.yml, or correct ${setting}.accessKey`;
-    return `${unknown} A broker with a new store lacks all users, so give it those of its master with mqadmin copyUser and copyAcl. Otherwise add the account with mqadmin createUser, or correct ${setting}.accessKey`;
+    if (isFirstVersion) return `${UNKNOWN_ACCOUNT} Add it to plain_acl.yml, or correct ${setting}.accessKey`;
+    return `${UNKNOWN_ACCOUNT} Add it with mqadmin createUser, or correct ${setting}.accessKey. A new broker without the plug-in needs all users, from mqadmin copyUser and copyAcl`;
   }
   if (/is disabled/.test(said))
-    return `the account ${accessKey} is disabled at the broker. Enable it with mqadmin updateUser, or change ${setting}`;
-  return `the account ${accessKey} of ${setting} ${LACKS_A_RIGHT}. Grant it Update on the cluster with mqadmin createAcl`;
+    return `the nodes' account is disabled at the broker. Enable it with mqadmin updateUser, or change ${setting}`;
+  return `the account of ${setting} ${LACKS_A_RIGHT}. Grant it Update on the cluster with mqadmin createAcl`;
 }
 
-/** The account that a text with {@link accountAdvice} names as unknown to the broker; null for any other text. */
-export const unknownAccountIn = (text: string): string | null =>
-  /the broker knows no account (\S+)\. /.exec(text)?.[1] ?? null;
+/** Whether a text with {@link accountAdvice} says that the broker does not know the nodes' account. */
+export const saysAccountIsUnknown = (text: string): boolean => text.includes(UNKNOWN_ACCOUNT);
+
+/** A broker's remark without the name of the nodes' account, in the forms of ACL 2.0 and 1.0. */
+export function withoutAccountName(remark: string, account: BrokerAccount | null): string {
+  if (account === null) return remark;
+  return remark
+    .replaceAll(`User:${account.accessKey}`, "the nodes' account")
+    .replaceAll(`accessKey=${account.accessKey}`, "the nodes' account");
+}
 
 /** The action that ACL 2.0 demands for a request. A broker's refusal names only the resource. All other requests need `Get`. */
 const ACTIONS: ReadonlyMap<AdminRequestCode, string> = new Map([
@@ -80,9 +88,9 @@ const ACTIONS: ReadonlyMap<AdminRequestCode, string> = new Map([
 
 /** Says which right ACL 2.0 has denied, and how to grant it. Null if the remark is not such a denial. */
 export function deniedRightAdvice(code: AdminRequestCode, remark: string): string | null {
-  const [, subject, resource] = /(User:\S+) has no permission to access (\S+) /.exec(remark) ?? [];
-  if (subject === undefined || resource === undefined) return null;
-  return `The request needs ${ACTIONS.get(code) ?? 'Get'} on ${resource}. Give ${subject} the manual's rights at every broker with mqadmin updateAcl`;
+  const resource = / has no permission to access (\S+) /.exec(remark)?.[1];
+  if (resource === undefined) return null;
+  return `The request needs ${ACTIONS.get(code) ?? 'Get'} on ${resource}. Give the nodes' account the manual's rights at every broker with mqadmin updateAcl`;
 }
 
 const TLS_ADVICE: Readonly<Record<TlsFailure, (setting: string) => string>> = {

@@ -33,7 +33,7 @@ const read = (users: Record<string, AclUser>, content: Partial<BrokerContent> = 
 const NODES_ONLY = { nodes: user() };
 const ALL_USERS = { ...NODES_ONLY, shop: user() };
 const DOWN: BrokerReading = { kind: 'unanswered' };
-const NEW_DISK: BrokerReading = { kind: 'lacksAccount', account: 'nodes' };
+const NEW_DISK: BrokerReading = { kind: 'lacksAccount' };
 const LACKS_SHOP = { lockouts: [{ user: 'shop', cause: 'missing' }] };
 
 /** Keeps the gaps between comparisons, as the replicated state does. */
@@ -132,7 +132,7 @@ test('a broker that lacks the same user, or returns with a new disk, does not cl
 test("a slave that refuses the nodes is still checked for all users after only the nodes' account was created", () => {
   const set = new RecordedSet();
   assert.deepEqual(set.compare([read(ALL_USERS), NEW_DISK])?.lockouts, [
-    { user: 'nodes', cause: 'missing' },
+    { user: 'nodes', cause: 'unchecked' },
     { user: 'shop', cause: 'unchecked' },
   ]);
   set.master = 2;

@@ -10,9 +10,10 @@ import { after, type TestContext, test } from 'node:test';
 import { type ConnectionOptions, createServer, type TlsOptions } from 'node:tls';
 import type { BrokerAsk } from '../../../src/core/leader/rocketmq-port.ts';
 import { REFUSAL_LIMITS } from '../../../src/rocketmq/client/access-refusals.ts';
+import { AdminConnection } from '../../../src/rocketmq/client/admin-connection.ts';
 import type { BrokerAccess } from '../../../src/rocketmq/client/broker-access.ts';
 import { BrokerClient } from '../../../src/rocketmq/client/broker-client.ts';
-import { RESPONSE } from '../../../src/rocketmq/wire/codes.ts';
+import { ADMIN_REQUEST, RESPONSE } from '../../../src/rocketmq/wire/codes.ts';
 import { certificatesOf, issue } from '../../support/certificates.ts';
 import { eventually, WAIT_LIMIT_MS } from '../../support/eventually.ts';
 import { freePort } from '../../support/ports.ts';
@@ -110,10 +111,28 @@ for (const [hasAccount, code, remark, advice] of [
     const answer = await ask(/createAcl/.test(advice.source) ? PROBE : CHANGE);
     assert.ok(answer.kind === 'answeredError' && answer.code === RESPONSE.noPermission);
     assert.match(answer.remark, advice);
+    assert.ok(!answer.remark.includes(account.accessKey), 'readers see the name of the account');
     assert.equal(told(), `At ${broker.address}: ${answer.remark}.`);
     broker.script = null;
     await ask();
     assert.equal(told(), null);
+  });
+
+for (const [code, remark, told] of [
+  [16, 'User:pollux-nodes has no permission to access Topic:a from 10.0.0.5.', /needs Get on Topic:a\./],
+  [1, `${ACL_1} Need admin permission for request code=26, but accessKey=pollux-nodes is not`, /Need admin/],
+] as const)
+  test(`"${remark}" is passed on without the account's name`, async (t) => {
+    const { broker } = await sceneOf(t, {});
+    broker.script = (request, socket) => socket.write(bytesOf(request, { code, remark }));
+    const access = { account, tls: null, settings: { account: 'ACCOUNT', tls: 'TLS' } };
+    const target = { address: broker.address, access, mayDial: () => true, timeoutMs: WAIT_LIMIT_MS };
+    const answer = await AdminConnection.use(target, (connection) =>
+      connection.ask({ code: ADMIN_REQUEST.getBrokerConfig }),
+    );
+    assert.ok(!answer.ok);
+    assert.match(answer.refusal.message, told);
+    assert.ok(!answer.refusal.message.includes(account.accessKey), answer.refusal.message);
   });
 
 test('a refused role change is told although probes are answered, but not for ever', async (t) => {

@@ -28,7 +28,7 @@ const COUNT = 30;
 const SHOWN_CHARACTERS = 1_500;
 export const NODES = { accessKey: 'pollux-nodes', secretKey: 'the-secret-key-of-the-nodes' };
 export const ADMIN = { accessKey: 'administrator', secretKey: 'the-secret-key-of-mqadmin' };
-const UNKNOWN_ACCOUNT = `knows no account ${NODES.accessKey}. A broker with a new store lacks all users`;
+const UNKNOWN_ACCOUNT = "does not know the nodes' account. Add it with mqadmin createUser";
 /** What producers and readers send. The row's client has no account. */
 const CLIENT_CODES = '10,11,30,31,34,35,310';
 
