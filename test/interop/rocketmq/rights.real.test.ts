@@ -1,25 +1,23 @@
 /**
  * The commands of docs/guides/rocketmq-security.md as printed, on each release of RocketMQ that pollux fails over; and a slave
- * that lacks ACL users, judged at the pager.
+ * without the plug-in that lacks ACL users, judged at the pager.
  */
-import { writeFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { stringify } from 'yaml';
+import assert from 'node:assert/strict';
 import { must } from '../../../src/core/primitives/assert.ts';
 import { accepted } from '../../../src/core/primitives/refusal.ts';
-import { connectorOf } from '../../../src/governance/brokers/rocketmq/requests.ts';
 import { ADMIN_REQUEST } from '../../../src/rocketmq/wire/codes.ts';
 import { codeBlocksOf, readText } from '../../manual/markdown.ts';
 import { eventually } from '../../support/eventually.ts';
 import { long } from '../../support/long.ts';
 import { startReceiver } from '../../support/webhook-receiver.ts';
+import { connectAs, giveMqadminItsAccount, mqadmin, usersAt } from './acl-tables.ts';
 import type { Broker } from './broker.ts';
 import { CLIENT_IDC, CLUSTER, type GroundPlan, type RocketmqGround } from './ground.ts';
 import { RELEASE_ON_TRIAL, resolveBroker, VERSIONS } from './jars.ts';
 import { pollux } from './near/ground.ts';
 import type { Findings, Row } from './row.ts';
 import { testRows } from './row-tests.ts';
-import { ADMIN, accountIn, NODES, SECOND_ACL } from './rows/secured.ts';
+import { accountIn, NODES, SECOND_ACL } from './rows/secured.ts';
 
 const PAGE = readText('docs/guides/rocketmq-security.md');
 const SET = 'set-a';
@@ -70,10 +68,8 @@ const BODIES: Readonly<Record<string, string>> = {
 
 /** Sends every kind of request that the governance worker knows, with the nodes' account. Only a refusal by the ACL counts. */
 async function expectNoDenial(broker: Broker, findings: Findings): Promise<void> {
-  const access = { account: NODES, tls: null, settings: { account: 'the account', tls: '' } };
-  const connect = connectorOf({ accessOfCluster: () => access, mayDial: () => true }, null);
   const { updateTopic, sendMessage, deleteTopic, ...others } = ADMIN_REQUEST;
-  const swept = await connect(broker.address, async (connection) => {
+  const swept = await connectAs(NODES)(broker.address, async (connection) => {
     for (const [name, code] of Object.entries({ updateTopic, sendMessage, ...others, deleteTopic })) {
       const body = BODIES[name];
       const answer = await connection.ask({ code, fields: FIELDS, ...(body && { body: Buffer.from(body) }) });
@@ -83,13 +79,6 @@ async function expectNoDenial(broker: Broker, findings: Findings): Promise<void>
     return accepted(null);
   });
   findings.expect(swept.ok, `${broker.name} does not answer`);
-}
-
-async function mqadmin(ground: RocketmqGround, line: string): Promise<void> {
-  const words = line.split(/ +/).map((word) => word.replaceAll("'", ''));
-  const printed = await ground.agents[CLIENT_IDC].mqadmin(...words.slice(1));
-  if (!printed.includes('success') || printed.includes('SubCommandException'))
-    throw new Error(`${line}: ${printed}`);
 }
 
 /** Runs the page's `mqadmin` lines of these subcommands, with this ground's values in place of the page's capitals. */
@@ -128,8 +117,7 @@ const awaitCleared = (ground: RocketmqGround, name: string): Promise<unknown> =>
 /** The users are created while only the master runs. So the slave is like one with a new disk. */
 async function startWithBareSlave(ground: RocketmqGround): Promise<void> {
   const [master, slave] = ground.brokers;
-  const home = join(ground.directory, `${ground.agents[CLIENT_IDC].host.name}-home`);
-  writeFileSync(join(home, 'conf/tools.yml'), stringify(ADMIN));
+  giveMqadminItsAccount(ground);
   await master?.start();
   await eventually('the master has registered', async () =>
     (await ground.agents[CLIENT_IDC].mqadmin('clusterList', '-n', ground.nameServers)).includes(SET),
@@ -143,7 +131,7 @@ async function startWithBareSlave(ground: RocketmqGround): Promise<void> {
   await ground.whole();
 }
 
-async function secondAclPlan(release: string, directory: string): Promise<GroundPlan> {
+async function secondAclPlan(release: string, directory: string, hasPlugIn: boolean): Promise<GroundPlan> {
   const settings = { ...SECOND_ACL, authenticationWhitelist: '', authorizationWhitelist: '' };
   return {
     sets: [
@@ -153,6 +141,7 @@ async function secondAclPlan(release: string, directory: string): Promise<Ground
         release: await resolveBroker(release),
         idcs: ['idc-a', 'idc-b'],
         settings,
+        hasPlugIn,
       },
     ],
     startsBrokers: true,
@@ -163,17 +152,29 @@ async function secondAclPlan(release: string, directory: string): Promise<Ground
 
 const secondAclRow = (release: string): Row => ({
   name: `rights-${release}`,
-  what: "the manual's account may do all that the nodes do, and the manual's commands give a new broker its users",
+  what: "the manual's account may do all that the nodes do, and the plug-in gives a new broker its users",
   at: 'pollux',
-  ground: (directory) => secondAclPlan(release, directory),
+  ground: (directory) => secondAclPlan(release, directory, true),
   run: async (ground, findings) => {
     await startWithBareSlave(ground);
+    const [ofMaster, ofSlave] = await Promise.all(ground.brokers.map(usersAt));
+    assert.deepEqual(ofSlave, ofMaster);
     await expectNoDenial(must(ground.brokers[0], 'the set has a master'), findings);
-    await awaitAlert(ground, /successorUnready.* may lack 2 ACL users.*mqadmin copyUser/);
+  },
+});
+
+const COPY_BY_HAND: Row = {
+  name: 'users-without-plug-in',
+  what: "the manual's commands give a new broker without the plug-in its users",
+  at: 'pollux',
+  ground: (directory) => secondAclPlan(VERSIONS.newest, directory, false),
+  run: async (ground) => {
+    await startWithBareSlave(ground);
+    await awaitAlert(ground, /successorUnready.* may lack 3 ACL users.*mqadmin copyUser/);
     await followPage(ground, 'copyUser|copyAcl');
     await awaitCleared(ground, 'successorUnready');
   },
-});
+};
 
 const firstAclRow = (release: string): Row => ({
   name: `rights-${release}`,
@@ -211,7 +212,7 @@ function lockoutRow(): Row {
     at: 'pollux',
     ground: async (directory, sites) => {
       pager = await startReceiver(undefined, sites.callerAddress);
-      const plan = await secondAclPlan(VERSIONS.newest, directory);
+      const plan = await secondAclPlan(VERSIONS.newest, directory, false);
       const governance = { webhooks: { operators: { environment: 'OPERATORS_WEBHOOK' } } };
       const configuration = { ...plan.configuration, governance };
       return { ...plan, configuration, environment: { OPERATORS_WEBHOOK: pager.url } };
@@ -251,7 +252,7 @@ const LOCKOUT = lockoutRow();
 
 testRows(
   RELEASE_ON_TRIAL === undefined
-    ? [LOCKOUT, ...RELEASES.firstAcl.map(firstAclRow), ...RELEASES.secondAcl.map(secondAclRow)]
+    ? [LOCKOUT, COPY_BY_HAND, ...RELEASES.firstAcl.map(firstAclRow), ...RELEASES.secondAcl.map(secondAclRow)]
     : [secondAclRow(RELEASE_ON_TRIAL)],
   (row) => (row === LOCKOUT ? {} : long('rocketmq')),
 );

@@ -1,16 +1,15 @@
-/** The check of running brokers, on one pair with ACL 2.0 whose settings and users are changed while it runs. */
+/** The check of running brokers, on pairs with ACL 2.0 whose users or settings are changed while they run. */
 import assert from 'node:assert/strict';
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Advice, adviceFor, type SetUp } from '../../../src/core/broker-config/advised.ts';
 import { NEEDED_DEFAULTS } from '../../../src/core/broker-config/unprotected.ts';
 import { must } from '../../../src/core/primitives/assert.ts';
-import { connectorOf } from '../../../src/governance/brokers/rocketmq/requests.ts';
 import { DETAIL_LIMITS } from '../../../src/governance/topics/details.ts';
 import { ADMIN_REQUEST } from '../../../src/rocketmq/wire/codes.ts';
 import { eventually } from '../../support/eventually.ts';
 import { long } from '../../support/long.ts';
+import { connectAs, giveMqadminItsAccount } from './acl-tables.ts';
 import { type Broker, propertiesOf } from './broker.ts';
 import { CLIENT_IDC, CLUSTER, type GroundPlan, type RocketmqGround, type Settings } from './ground.ts';
 import { pollux } from './near/ground.ts';
@@ -31,25 +30,19 @@ const SET_UP: SetUp = {
 };
 const SHOP = { accessKey: 'shop', secretKey: 'the-secret-key-of-the-shop' };
 
-const pairWithAcl = (directory: string): GroundPlan => ({
-  sets: [{ name: 'set-a', version: 'newest', idcs: ['idc-a', 'idc-b'], settings: SECOND_ACL }],
-  configuration: { rocketmq: { brokers: { account: accountIn(directory) } } },
-  startsBrokers: true,
-  // A Java client adds its zone to a request after it has signed it, and the broker then refuses the signature.
-  client: { properties: { 'rocketmq.zone': '' } },
-});
-
-const connectAsAdministrator = connectorOf(
-  {
-    accessOfCluster: () => ({ account: ADMIN, tls: null, settings: { account: '', tls: '' } }),
-    mayDial: () => true,
-  },
-  null,
-);
+const pairWithAcl =
+  (hasPlugIn: boolean) =>
+  (directory: string): GroundPlan => ({
+    sets: [{ name: 'set-a', version: 'newest', idcs: ['idc-a', 'idc-b'], settings: SECOND_ACL, hasPlugIn }],
+    configuration: { rocketmq: { brokers: { account: accountIn(directory) } } },
+    startsBrokers: true,
+    // A Java client adds its zone to a request after it has signed it, and the broker then refuses the signature.
+    client: { properties: { 'rocketmq.zone': '' } },
+  });
 
 async function updateConfig({ address }: Broker, settings: Settings): Promise<void> {
   const body = Buffer.from(propertiesOf(settings));
-  const answer = await connectAsAdministrator(address, (broker) =>
+  const answer = await connectAs(ADMIN)(address, (broker) =>
     broker.ask({ code: ADMIN_REQUEST.updateBrokerConfig, body }),
   );
   assert.ok(answer.ok, JSON.stringify(answer));
@@ -107,15 +100,13 @@ const doctorSays = (ground: RocketmqGround, ...lines: RegExp[]): Promise<string>
 
 const ALL_WELL = /^ok +broker settings .* 2 RocketMQ brokers/m;
 
-/** The nodes' account gets only the right that failover needs. */
-async function startPair(ground: RocketmqGround): Promise<Pair> {
-  const conf = join(ground.directory, `${ground.agents[CLIENT_IDC].host.name}-home/conf`);
-  mkdirSync(conf, { recursive: true });
-  writeFileSync(join(conf, 'tools.yml'), `accessKey: ${ADMIN.accessKey}\nsecretKey: ${ADMIN.secretKey}\n`);
+/** The nodes' account gets only these actions on the cluster. */
+async function startPair(ground: RocketmqGround, actions: string): Promise<Pair> {
+  giveMqadminItsAccount(ground);
   await ground.repair();
   for (const broker of ground.brokers) {
     await createUser(ground, broker, NODES);
-    await allow(ground, broker, NODES.accessKey, `Cluster:${CLUSTER}`, 'Update');
+    await allow(ground, broker, NODES.accessKey, `Cluster:${CLUSTER}`, actions);
   }
   await ground.whole('set-a');
   const master = await ground.master('set-a');
@@ -160,7 +151,11 @@ async function compareUsers(
   await allow(ground, slave, SHOP.accessKey, 'Topic:orders', 'Sub');
   await planSays(/lacks rights of the ACL user shop/, ...evacuation);
   await allow(ground, slave, SHOP.accessKey, 'Topic:orders', 'Sub,Pub');
-  await doctorSays(ground, ALL_WELL);
+  await says(
+    'doctor is content',
+    () => doctorOutput(ground),
+    (text) => assert.doesNotMatch(text, /broker settings.*ACL user/),
+  );
   await says(
     'the plan is content',
     () => pollux(ground, ...evacuation, '--plan'),
@@ -210,17 +205,28 @@ async function spoilSettings(ground: RocketmqGround, { slave }: Pair, progress: 
   }
 }
 
-const ROW: Row = {
-  name: 'settings',
-  what: 'plans name an ACL user that the slave lacks, and doctor names each of its wrong settings',
+/** The plug-in would copy the users. */
+const USERS: Row = {
+  name: 'compared-users',
+  what: 'plans and doctor name an ACL user that a slave without the plug-in lacks',
   at: 'pollux',
-  ground: pairWithAcl,
+  ground: pairWithAcl(false),
   async run(ground, { progress }) {
-    const pair = await startPair(ground);
-    await compareUsers(ground, pair, progress);
+    await compareUsers(ground, await startPair(ground, 'Update'), progress);
+  },
+};
+
+const SETTINGS: Row = {
+  name: 'settings',
+  what: 'doctor names each wrong setting of a slave',
+  at: 'pollux',
+  ground: pairWithAcl(true),
+  async run(ground, { progress }) {
+    const pair = await startPair(ground, 'Get,Update');
+    await doctorSays(ground, ALL_WELL);
     await lowerMinimum(ground, pair);
     await spoilSettings(ground, pair, progress);
   },
 };
 
-testRows([ROW], () => long('rocketmq'));
+testRows([USERS, SETTINGS], () => long('rocketmq'));

@@ -70,7 +70,7 @@ async function moveToNodes(scene: Scene): Promise<readonly ChildProcess[]> {
 /** Steps 4 and 5. */
 async function moveFailover(scene: Scene): Promise<void> {
   const { reader, applications } = scene;
-  await reader.followThrough('copyUser');
+  await reader.followThrough("await_in_sync '1, 2, 3'");
   await applications.useSet(MOVED_SET, 'in controller mode');
   await reader.followThrough('--to 3');
   await applications.useSet(MOVED_SET, 'at the new broker');
