@@ -1,4 +1,4 @@
-/** Compares the ACL users of two brokers. RocketMQ keeps users on each broker, and does not replicate them. */
+/** Compares the ACL users of two brokers. RocketMQ keeps users on each broker, and only the plug-in replicates them. */
 
 import { counted } from '../primitives/figure-text.ts';
 import { firstNames } from '../primitives/lists.ts';

@@ -36,7 +36,7 @@ const DIVERGENCES: readonly string[] = ['logDiffers', 'queuesDiffer', LOG_DAMAGE
 /** On a master, these faults raise `messagesUnreadable` and `takesNoWrites`. */
 const PAGED_ON_MASTER: readonly string[] = [LOG_DAMAGED, DISK_FULL];
 const EMPTY_THE_STORE =
-  "Stop it, move everything but brokerIdentity out of its store directory, and start it. It then copies the master's log, and rejoins by itself. Under ACL 2.0, give it the master's users again with mqadmin copyUser and copyAcl.";
+  "Stop it, move everything but brokerIdentity out of its store directory, and start it. It then copies the master's log, and rejoins by itself.";
 
 const joined = (parts: readonly (string | null)[]): string | null =>
   parts.filter((part) => part !== null).join(' ') || null;

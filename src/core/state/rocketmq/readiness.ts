@@ -1,6 +1,7 @@
 /**
  * What a broker lacks to serve clients as the master, although it may have every message. RocketMQ replicates only the log
- * at once, and ACL users never. The standing alert, `what-if`, the plans and the order of an election all use this list.
+ * at once, and ACL users only with the plug-in. The standing alert, `what-if`, the plans and the order of an election all use
+ * this list.
  */
 
 import { countedLockoutText, type Lockout } from '../../broker-config/acl.ts';
@@ -66,7 +67,11 @@ function usersGap(set: BrokerSet, broker: Broker, lockouts: readonly Lockout[]):
     broker.id === set.master
       ? ` If broker ${source.id} is down, start it first, or create them with ${byHand}.`
       : '';
-  return { kind: 'users', finding, remedy: `${copy}${ifDown} ${WHO_NAMES_USERS}` };
+  const ifCopies =
+    broker.id !== set.master && broker.hasPlugIn && masterBrokerOf(set)?.hasPlugIn
+      ? " The current plug-in copies the master's users by itself, so also read this slave's broker.log."
+      : '';
+  return { kind: 'users', finding, remedy: `${copy}${ifDown}${ifCopies} ${WHO_NAMES_USERS}` };
 }
 
 const lackedText = (what: string, { count, named }: LackedNames): string =>
