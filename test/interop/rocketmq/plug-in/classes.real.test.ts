@@ -119,7 +119,7 @@ const BUGS: Readonly<Record<string, SourceBug>> = {
   "a handshake's tail is not kept": { file: 'store/LogTail', from: 'if (files != null)', to: 'if (false)' },
   'a slave removes every user that its master lacks': {
     file: 'metadata/BrokerAcl',
-    from: 'differing.retainAll(new HashSet<>(master.deletedUsers));',
+    from: 'differing.retainAll(master.deletedUsers);',
     to: 'differing.removeAll(master.users.keySet());',
   },
   "a slave joins without its master's users": {

@@ -16,7 +16,7 @@ public final class AclEdits implements Processors.Interceptor {
   // RocketMQ 5.1.4 has no names for these codes.
   static final int CREATE_USER = 3001;
   private static final int UPDATE_USER = 3002;
-  static final int DELETE_USER = 3003;
+  private static final int DELETE_USER = 3003;
   private static final int CREATE_ACL = 3006;
   private static final int UPDATE_ACL = 3007;
   private static final int DELETE_ACL = 3008;
@@ -54,7 +54,8 @@ public final class AclEdits implements Processors.Interceptor {
   RemotingCommand answer(RemotingCommand request, Callable<RemotingCommand> stock) throws Exception {
     int code = request.getCode();
     String user = code >= CREATE_ACL ? LocalAclTable.userIn(Processors.fieldOf(request, "subject")) : Processors.fieldOf(request, "username");
-    if (code == DELETE_USER) return acl.delete(user, stock);
+    if (code == DELETE_USER) return acl.deleteUser(user, stock);
+    if (code == DELETE_ACL) return acl.deleteRights(user, stock);
     RemotingCommand answer = acl.edit(user, stock);
     // RocketMQ refuses an existing user with this code. It uses another one if the requester may not create a super user.
     boolean mayExist = code == CREATE_USER && answer.getCode() == ResponseCode.NO_PERMISSION;

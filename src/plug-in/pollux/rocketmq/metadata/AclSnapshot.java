@@ -7,8 +7,10 @@ import java.io.DataOutputStream;
 import java.io.IOException;
 import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
+import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.TreeMap;
 import java.util.zip.DeflaterOutputStream;
 import java.util.zip.InflaterInputStream;
@@ -20,12 +22,15 @@ final class AclSnapshot {
   /** JSON by user's name. Null if the master checks no rights, or keeps them in another provider. */
   final Map<String, String> rights;
   /** The users that were deleted and do not exist again, oldest first. */
-  final List<String> deletedUsers;
+  final Set<String> deletedUsers;
+  /** The users whose rights were all deleted, and who have got none since, oldest first. */
+  final Set<String> deletedRights;
 
-  AclSnapshot(Map<String, String> users, Map<String, String> rights, List<String> deletedUsers) {
+  AclSnapshot(Map<String, String> users, Map<String, String> rights, List<String> deletedUsers, List<String> deletedRights) {
     this.users = users;
     this.rights = rights;
-    this.deletedUsers = deletedUsers;
+    this.deletedUsers = new LinkedHashSet<>(deletedUsers);
+    this.deletedRights = new LinkedHashSet<>(deletedRights);
   }
 
   /** Compressed, so that the tables of a large broker fit into one frame. */
@@ -35,8 +40,8 @@ final class AclSnapshot {
       writeTable(body, users);
       body.writeBoolean(rights != null);
       if (rights != null) writeTable(body, rights);
-      body.writeInt(deletedUsers.size());
-      for (String user : deletedUsers) writeText(body, user);
+      writeNames(body, deletedUsers);
+      writeNames(body, deletedRights);
     }
     return bytes.toByteArray();
   }
@@ -45,9 +50,8 @@ final class AclSnapshot {
     try (DataInputStream body = new DataInputStream(new InflaterInputStream(new ByteArrayInputStream(bytes)))) {
       Map<String, String> users = readTable(body);
       Map<String, String> rights = body.readBoolean() ? readTable(body) : null;
-      List<String> deletedUsers = new ArrayList<>();
-      for (int left = body.readInt(); left > 0; left--) deletedUsers.add(readText(body));
-      return new AclSnapshot(users, rights, deletedUsers);
+      List<String> deletedUsers = readNames(body);
+      return new AclSnapshot(users, rights, deletedUsers, readNames(body));
     }
   }
 
@@ -63,6 +67,17 @@ final class AclSnapshot {
     Map<String, String> table = new TreeMap<>();
     for (int left = body.readInt(); left > 0; left--) table.put(readText(body), readText(body));
     return table;
+  }
+
+  private static void writeNames(DataOutputStream body, Set<String> names) throws IOException {
+    body.writeInt(names.size());
+    for (String name : names) writeText(body, name);
+  }
+
+  private static List<String> readNames(DataInputStream body) throws IOException {
+    List<String> names = new ArrayList<>();
+    for (int left = body.readInt(); left > 0; left--) names.add(readText(body));
+    return names;
   }
 
   /** One user's rights can exceed the 64 KiB of {@code writeUTF}. */

@@ -2,10 +2,9 @@ package pollux.rocketmq.metadata;
 
 import java.nio.file.Path;
 import java.nio.file.Paths;
+import java.util.ArrayList;
 import java.util.Collections;
-import java.util.HashSet;
 import java.util.LinkedHashMap;
-import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.TreeSet;
@@ -19,19 +18,22 @@ import pollux.rocketmq.support.BrokerLog;
 import pollux.rocketmq.support.Clock;
 
 /**
- * This broker's users and rights of ACL 2.0, and the rule by which a slave adopts its master's. A slave takes every user that
- * its master has, with exactly the master's rights. It removes the {@link DeletedUsers}, and keeps any other user.
+ * This broker's users and rights of ACL 2.0, and the rule by which a slave adopts its master's. A slave takes every row that
+ * its master has. It removes the rows of the master's {@link AclDeletions}, and keeps any other row.
  */
 public final class BrokerAcl {
   /** {@code mqadmin -c} changes one broker after the other. A slave that comes before its master must not undo the change meanwhile. */
   static final long EDIT_PROTECTED_MS = 5_000;
   private static final int MAX_PROTECTED_EDITS = 10_000;
+  static final String DELETED_USERS_FILE = "polluxDeletedUsers";
+  private static final String DELETED_RIGHTS_FILE = "polluxDeletedRights";
 
   /** Null if the broker has no local provider of users. The plug-in then leaves its ACL alone. */
   private final AclTable users;
   /** Null if the broker has no local provider of rights. */
   private final AclTable rights;
-  private final DeletedUsers deletedUsers;
+  private final AclDeletions deletedUsers;
+  private final AclDeletions deletedRights;
   private final LongSupplier clockMs;
   /** When a request last named each user, oldest first. */
   private final Map<String, Long> editedAtMs = new LinkedHashMap<>();
@@ -41,7 +43,8 @@ public final class BrokerAcl {
     this.users = users;
     this.rights = rights;
     this.clockMs = clockMs;
-    deletedUsers = new DeletedUsers(storeFolder);
+    deletedUsers = new AclDeletions(storeFolder.resolve(DELETED_USERS_FILE));
+    deletedRights = new AclDeletions(storeFolder.resolve(DELETED_RIGHTS_FILE));
   }
 
   public static BrokerAcl of(BrokerController broker) {
@@ -81,28 +84,38 @@ public final class BrokerAcl {
   }
 
   /** Runs a request that deletes a user. The name is stored first, so that a crash cannot leave a deletion unrecorded. */
-  synchronized <T> T delete(String user, Callable<T> request) throws Exception {
+  synchronized <T> T deleteUser(String user, Callable<T> request) throws Exception {
     // RocketMQ cannot check whether the requester may delete a user that it does not know, such as a slave's super user.
-    if (user != null && users.read(user) != null) deletedUsers.add(user);
+    if (user != null && users.read(user) != null) {
+      deletedUsers.add(user);
+      deletedRights.add(user);
+    }
+    return edit(user, request);
+  }
+
+  /** Runs a request that deletes some or all of a user's rights. */
+  synchronized <T> T deleteRights(String user, Callable<T> request) throws Exception {
+    if (user != null && rights != null && rights.read(user) != null) deletedRights.add(user);
     return edit(user, request);
   }
 
   synchronized AclSnapshot snapshot() {
     Map<String, String> allUsers = users.readAll();
-    List<String> deleted = deletedUsers.names();
-    deleted.removeIf(allUsers::containsKey);
-    return new AclSnapshot(allUsers, rights != null && rights.isInUse() ? rights.readAll() : null, deleted);
+    boolean offersRights = rights != null && rights.isInUse();
+    Map<String, String> allRights = offersRights ? rights.readAll() : Collections.emptyMap();
+    return new AclSnapshot(allUsers, offersRights ? allRights : null, deletedUsers.namesMissingIn(allUsers), deletedRights.namesMissingIn(allRights));
   }
 
   /** Takes over the master's deletions, and returns the users that {@link #adopt} has to change. */
   synchronized Set<String> beginCopy(AclSnapshot master) {
-    deletedUsers.replace(master.deletedUsers);
+    deletedUsers.replace(new ArrayList<>(master.deletedUsers));
+    deletedRights.replace(new ArrayList<>(master.deletedRights));
     Map<String, String> ownUsers = users.readAll();
-    Map<String, String> ownRights = copiesRightsOf(master) ? rights.readAll() : Collections.emptyMap();
+    Map<String, String> ownRights = rights != null ? rights.readAll() : Collections.emptyMap();
     Set<String> differing = new TreeSet<>(ownUsers.keySet());
-    differing.retainAll(new HashSet<>(master.deletedUsers));
+    differing.retainAll(master.deletedUsers);
     master.users.forEach((user, json) -> {
-      boolean hasOtherRights = copiesRightsOf(master) && differs(rights, ownRights.get(user), master.rights.get(user));
+      boolean hasOtherRights = takesRights(user, master) && differs(rights, ownRights.get(user), master.rights.get(user));
       if (hasOtherRights || differs(users, ownUsers.get(user), json)) differing.add(user);
     });
     return differing;
@@ -120,7 +133,7 @@ public final class BrokerAcl {
       BrokerLog.LOG.info("pollux: this slave removes the ACL user {}, which was deleted at its master.", user);
       return true;
     }
-    if (copiesRightsOf(master)) adoptRights(user, master.rights.get(user));
+    if (takesRights(user, master)) adoptRights(user, master.rights.get(user));
     String own = users.read(user);
     if (!differs(users, own, ofMaster)) return true;
     users.put(user, ofMaster);
@@ -136,8 +149,9 @@ public final class BrokerAcl {
     else rights.put(user, ofMaster);
   }
 
-  private boolean copiesRightsOf(AclSnapshot master) {
-    return rights != null && master.rights != null;
+  /** An operator who repairs a master from this slave copies a user first, and its rights afterwards. They have to be here until then. */
+  private boolean takesRights(String user, AclSnapshot master) {
+    return rights != null && master.rights != null && (master.rights.containsKey(user) || master.deletedRights.contains(user));
   }
 
   private static boolean differs(AclTable table, String own, String ofMaster) {

@@ -38,6 +38,7 @@ class BrokerAclTest {
     master.set("shop", "zweites Paßwort", "Sub".repeat(30_000));
     expectAtSlave(Map.of("shop", "zweites Paßwort"), Map.of("shop", "Sub".repeat(30_000)));
     master.set("shop", "first", null);
+    master.deleteRights("shop");
     expectAtSlave(Map.of("shop", "first"), Map.of());
     master.set("shop", "first", "Pub");
     slave.copy(master);
@@ -60,6 +61,13 @@ class BrokerAclTest {
   }
 
   @Test
+  void rightsOutlastTheRepairOfAMasterThatGetsTheUserFirst() throws Exception {
+    master = new MemoryAcl(folder, "new-disk");
+    master.set("shop", "first", null);
+    expectAtSlave(Map.of("shop", "first"), Map.of("shop", "Pub"));
+  }
+
+  @Test
   void aMissedDeletionOutlastsAFailoverAndARestart() throws Exception {
     master.delete("shop");
     MemoryAcl successor = new MemoryAcl(folder, "successor");
@@ -70,17 +78,17 @@ class BrokerAclTest {
   }
 
   @Test
-  void aUserThatIsCreatedAgainIsNoLongerDeleted() throws Exception {
+  void aUserThatIsCreatedAgainHasNotItsFormerRights() throws Exception {
     master.delete("shop");
     master.set("shop", "second", null);
-    assertEquals(List.of(), master.sent().deletedUsers);
+    assertEquals(Set.of(), master.sent().deletedUsers);
     expectAtSlave(Map.of("shop", "second"), Map.of());
   }
 
   @Test
   void aMasterThatChecksNothingChangesNothing() throws Exception {
     master.rights.isInUse = false;
-    master.set("shop", "second", null);
+    master.set("shop", "second", "Sub");
     expectAtSlave(Map.of("shop", "second"), Map.of("shop", "Pub"));
     master.users.isInUse = false;
     assertFalse(master.acl.isOffered());
@@ -104,18 +112,18 @@ class BrokerAclTest {
 
   @Test
   void theOldestDeletionsAreForgotten() {
-    DeletedUsers deleted = new DeletedUsers(master.store);
-    deleted.replace(IntStream.range(0, DeletedUsers.MAX_NAMES).mapToObj(String::valueOf).toList());
+    AclDeletions deleted = new AclDeletions(folder.resolve("deletions"));
+    deleted.replace(IntStream.range(0, AclDeletions.MAX_NAMES).mapToObj(String::valueOf).toList());
     deleted.add("newest");
-    List<String> stored = new DeletedUsers(master.store).names();
-    assertEquals(DeletedUsers.MAX_NAMES, stored.size());
+    List<String> stored = new AclDeletions(folder.resolve("deletions")).namesMissingIn(Map.of());
+    assertEquals(AclDeletions.MAX_NAMES, stored.size());
     assertEquals(List.of("1", "newest"), List.of(stored.get(0), stored.get(stored.size() - 1)));
   }
 
   @Test
   void aDamagedListOfDeletionsRemovesNobody() throws Exception {
-    Files.writeString(master.store.resolve(DeletedUsers.FILE_NAME), "[\"sho");
+    Files.writeString(master.store.resolve(BrokerAcl.DELETED_USERS_FILE), "[\"sho");
     master.restart();
-    assertEquals(List.of(), master.sent().deletedUsers);
+    assertEquals(Set.of(), master.sent().deletedUsers);
   }
 }

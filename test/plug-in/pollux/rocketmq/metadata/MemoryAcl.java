@@ -65,18 +65,23 @@ final class MemoryAcl {
     acl = new BrokerAcl(users, rights, store, () -> nowMs);
   }
 
+  /** Without {@code allowed}, the rights stay as they are. */
   void set(String user, String password, String allowed) throws Exception {
     acl.edit(user, () -> {
       users.put(user, password);
-      return allowed == null ? rights.rows.remove(user) : rights.rows.put(user, allowed);
+      return allowed == null ? null : rights.rows.put(user, allowed);
     });
   }
 
   void delete(String user) throws Exception {
-    acl.delete(user, () -> {
+    acl.deleteUser(user, () -> {
       rights.remove(user);
       return users.rows.remove(user);
     });
+  }
+
+  void deleteRights(String user) throws Exception {
+    acl.deleteRights(user, () -> rights.rows.remove(user));
   }
 
   AclSnapshot sent() throws IOException {

@@ -7,38 +7,40 @@ import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
 import java.util.ArrayList;
 import java.util.List;
+import java.util.Map;
+import java.util.stream.Collectors;
 import org.apache.rocketmq.remoting.protocol.RemotingSerializable;
 import pollux.rocketmq.support.BrokerLog;
 
 /**
- * The names of the ACL users that were deleted in this broker set. A slave removes only these users. A master can lack other
- * users by accident, as after it was elected with a new disk, and its slaves then have the last copies.
+ * The names whose rows this broker set has deleted from one table of its ACL. A slave removes only these rows. A master can lack
+ * other rows by accident, as after it was elected with a new disk, and its slaves then have the last copies.
  */
-final class DeletedUsers {
-  static final String FILE_NAME = "polluxDeletedUsers";
-  /** A slave that is down during more deletions keeps the users of the oldest ones. */
+final class AclDeletions {
+  /** A slave that is down during more deletions keeps the rows of the oldest ones. */
   static final int MAX_NAMES = 10_000;
 
   private final Path file;
   /** Oldest first. */
   private List<String> names = new ArrayList<>();
 
-  DeletedUsers(Path storeFolder) {
-    file = storeFolder.resolve(FILE_NAME);
+  AclDeletions(Path file) {
+    this.file = file;
     if (!Files.exists(file)) return;
     try {
       for (String name : RemotingSerializable.decode(Files.readAllBytes(file), String[].class)) names.add(name);
     } catch (IOException | RuntimeException failure) {
-      BrokerLog.LOG.warn("pollux: {} cannot be read, so a slave that has missed the deletion of an ACL user may keep it: {}", file, failure.toString());
+      BrokerLog.LOG.warn("pollux: {} cannot be read, so a slave that has missed a deletion in the ACL may keep what was deleted: {}", file, failure.toString());
     }
   }
 
-  List<String> names() {
-    return new ArrayList<>(names);
+  /** Leaves out the names whose rows exist again. */
+  List<String> namesMissingIn(Map<String, String> table) {
+    return names.stream().filter(name -> !table.containsKey(name)).collect(Collectors.toList());
   }
 
   void add(String name) {
-    List<String> next = names();
+    List<String> next = new ArrayList<>(names);
     next.remove(name);
     next.add(name);
     replace(next);
@@ -47,7 +49,7 @@ final class DeletedUsers {
   void replace(List<String> next) {
     if (next.equals(names)) return;
     names = new ArrayList<>(next.subList(Math.max(0, next.size() - MAX_NAMES), next.size()));
-    Path draft = file.resolveSibling(FILE_NAME + ".tmp");
+    Path draft = file.resolveSibling(file.getFileName() + ".tmp");
     try {
       try (FileOutputStream output = new FileOutputStream(draft.toFile())) {
         output.write(RemotingSerializable.encode(names));
