@@ -140,7 +140,8 @@ async function secondAclPlan(release: string, directory: string, hasPlugIn: bool
         version: 'newest',
         release: await resolveBroker(release),
         idcs: ['idc-a', 'idc-b'],
-        settings,
+        // The survivor of a pair has to take writes, also without the plug-in.
+        settings: { ...settings, minInSyncReplicas: 1 },
         hasPlugIn,
       },
     ],
