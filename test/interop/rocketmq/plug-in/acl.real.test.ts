@@ -23,7 +23,7 @@ longFile('rocketmq');
 
 const SET = 'set-a';
 /** The first and the last release with ACL 2.0. They write JSON with different libraries. */
-const RELEASES = ['5.3.0', '5.5.1'];
+const [OLDEST, NEWEST] = ['5.3.0', '5.5.1'];
 /** The commit of 0.6.0. */
 const RELEASE_WITHOUT_COPY = '858cb532';
 const SHOP = { accessKey: 'shop', secretKey: 'the-second-secret-of-the-shop' };
@@ -69,8 +69,13 @@ async function expectSameUsers({ master, slave }: Pair): Promise<true> {
 }
 
 async function changeAtMaster(pair: Pair): Promise<void> {
+  // Up to 5.3.1, updateUser changes nothing.
+  const newPassword =
+    pair.master.place.release === OLDEST
+      ? ['deleteUser -u shop', `createUser -u shop -p ${SHOP.secretKey} -t Normal`]
+      : [`updateUser -u shop -p ${SHOP.secretKey}`];
   for (const command of [
-    `updateUser -u shop -p ${SHOP.secretKey}`,
+    ...newPassword,
     `updateAcl -s User:shop -r Topic:${SET} -a Pub -d Allow`,
     'deleteAcl -s User:shop -r Group:*',
     'updateUser -u deleted-late -s disable',
@@ -167,6 +172,6 @@ const UPGRADE: Row = {
   },
 };
 
-testRows([...RELEASES.map(copyRow), UPGRADE], (row) =>
+testRows([copyRow(OLDEST), copyRow(NEWEST), UPGRADE], (row) =>
   row === UPGRADE ? leftOutIf(whyNoFormer(RELEASE_WITHOUT_COPY)) : {},
 );
