@@ -243,8 +243,10 @@ const gapsText = (brokers: readonly Broker[]): string =>
 /** A master that refuses the applications is an outage for them, although the set has failed over. */
 function withLockout({ server }: Broker, elected: Outlook): Outlook {
   const gap = lockoutGapIn(server.gaps ?? []);
-  if (gap === undefined || !takesWrites(elected.outcome)) return elected;
+  if (gap === undefined) return elected;
   const detail = `${server.id} is elected, but ${findingsText(server.gaps ?? [])}, so it refuses those clients. ${gap.remedy}`;
+  // The lockout outlasts whatever else blocks the writes, such as a lack of members.
+  if (!takesWrites(elected.outcome)) return { ...elected, detail: `${elected.detail} ${detail}` };
   return outlook('blocked', 'clientsLockedOut', detail, { nextMaster: server, loss: elected.loss });
 }
 
