@@ -68,10 +68,10 @@ async function expectSameUsers({ master, slave }: Pair): Promise<true> {
   return true;
 }
 
-async function changeAtMaster(pair: Pair): Promise<void> {
+async function changeAtMaster(pair: Pair, release: string): Promise<void> {
   // Up to 5.3.1, updateUser changes nothing.
   const newPassword =
-    pair.master.place.release === OLDEST
+    release === OLDEST
       ? ['deleteUser -u shop', `createUser -u shop -p ${SHOP.secretKey} -t Normal`]
       : [`updateUser -u shop -p ${SHOP.secretKey}`];
   for (const command of [
@@ -134,7 +134,7 @@ const copyRow = (release: string): Row => ({
   run: async (ground) => {
     const pair = await startPair(ground);
     await expectSameUsers(pair);
-    await changeAtMaster(pair);
+    await changeAtMaster(pair, release);
     await changeAtSlave(pair);
     await expectPasswordsGuarded(pair);
     await deleteWhileSlaveIsDown(pair);
