@@ -4,13 +4,21 @@ import java.util.Map;
 import java.util.Queue;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ConcurrentLinkedQueue;
+import java.util.concurrent.locks.ReadWriteLock;
+import java.util.concurrent.locks.ReentrantReadWriteLock;
 import org.apache.rocketmq.client.ClientConfig;
 
 /** The commands of the soak's profile for one set, and the records of its clients, which the run collects several times a second. */
 final class Soak {
   static final String IDC = System.getProperty("rocketmq.zone");
+  /** The clients of this process keep RocketMQ's default settings, and use only what RocketMQ 4.9 has. */
+  static final boolean KEEPS_DEFAULTS = Boolean.getBoolean("soak.keepsDefaults");
+  /** Begins the id of each message that this process sends. */
+  static final String SENDER = System.getProperty("soak.sender", IDC.substring(IDC.length() - 1));
   private static final Queue<String> RECORDS = new ConcurrentLinkedQueue<>();
   private static final Map<String, SoakConsumer> CONSUMERS = new ConcurrentHashMap<>();
+  /** Each record is added with a read lock. Before a crash, the write lock is taken for good. */
+  private static final ReadWriteLock RECORDING = new ReentrantReadWriteLock();
   private static volatile SoakProducers producers;
 
   private Soak() {}
@@ -18,6 +26,7 @@ final class Soak {
   /** All clients of this process share one client instance, because each instance polls for routes by itself. */
   static void configure(ClientConfig client, String nameServers) {
     client.setNamesrvAddr(nameServers);
+    if (KEEPS_DEFAULTS) return;
     client.setInstanceName("soak-" + IDC);
     Periods.applyTo(client);
   }
@@ -29,7 +38,9 @@ final class Soak {
       Object value = fields[index + 1];
       members.add("\"" + fields[index] + "\":" + (value instanceof String ? Say.text((String) value) : value));
     }
+    RECORDING.readLock().lock();
     RECORDS.add("{" + String.join(",", members) + "}");
+    RECORDING.readLock().unlock();
   }
 
   private static String takeRecords() {
@@ -42,6 +53,10 @@ final class Soak {
   static String perform(String nameServers, String[] of) throws Exception {
     switch (of[0]) {
       case "records":
+        return takeRecords();
+      case "lastRecords":
+        // No handler returns from now on, so the consumer commits no message whose record the crash would lose.
+        RECORDING.writeLock().lock();
         return takeRecords();
       case "produce":
         producers = new SoakProducers(nameServers, Long.parseLong(of[1]));

@@ -49,9 +49,11 @@ final class SoakConsumer {
   private AutoCloseable startListening(String nameServers, String topic, ConsumeFromWhere from) throws Exception {
     DefaultMQPushConsumer consumer = new DefaultMQPushConsumer(group);
     Soak.configure(consumer, nameServers);
-    consumer.setConsumeFromWhere(from);
-    consumer.setMaxReconsumeTimes(MOST_RETRIES);
-    consumer.setAwaitTerminationMillisWhenShutdown(SHUTDOWN_MS);
+    if (!Soak.KEEPS_DEFAULTS) {
+      consumer.setConsumeFromWhere(from);
+      consumer.setMaxReconsumeTimes(MOST_RETRIES);
+      consumer.setAwaitTerminationMillisWhenShutdown(SHUTDOWN_MS);
+    }
     consumer.subscribe(topic, "*");
     if (style.equals("pop")) usePop(consumer);
     if (style.equals("orderly")) {
@@ -103,7 +105,8 @@ final class SoakConsumer {
     // The broker has no retries for a pull consumer. A new group may get a long backlog, which its failures would hold up.
     if (style.equals("pull") || isNewGroup && message.getBornTimestamp() < startMs) return 0;
     int failures = SoakMessages.failuresOf(message);
-    return style.equals("pop") ? Math.min(failures, MOST_RETRIES) : failures;
+    // By default, a message would become a dead letter only after 16 retries.
+    return style.equals("pop") || Soak.KEEPS_DEFAULTS ? Math.min(failures, MOST_RETRIES) : failures;
   }
 
   /** Returns whether the handler has succeeded. */

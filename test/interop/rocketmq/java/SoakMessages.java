@@ -18,7 +18,7 @@ final class SoakMessages {
   }
 
   static Message create(String topic, int bytes, int failures) {
-    String id = String.format("%s%07d", Soak.IDC.substring(Soak.IDC.length() - 1), SERIAL.incrementAndGet());
+    String id = String.format("%s%07d", Soak.SENDER, SERIAL.incrementAndGet());
     Message message = new Message(topic, bodyOf(id, bytes));
     message.putUserProperty("id", id);
     message.putUserProperty("failures", Integer.toString(failures));

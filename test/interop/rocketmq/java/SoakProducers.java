@@ -22,6 +22,8 @@ import org.apache.rocketmq.common.message.MessageId;
 /** A stock producer with one thread for each kind of message. It records the result of every send, and repeats none. */
 final class SoakProducers implements TransactionListener, SendMessageHook {
   private static final List<String> UNORDERED_KINDS = List.of("plain", "batched", "transactional", "delayed", "timer");
+  /** RocketMQ 4.9 has no timers, and a crash would lose the outcomes of that producer's transactions. */
+  private static final List<String> OLD_CLIENT_KINDS = List.of("plain", "batched", "delayed");
   private static final int SMALL_BYTES = 200;
   private static final int BATCH_SIZE = 3;
   private static final int BURST_SIZE = 12;
@@ -35,7 +37,7 @@ final class SoakProducers implements TransactionListener, SendMessageHook {
 
   private static final Decision SENDING = new Decision(false, Long.MAX_VALUE);
 
-  private final TransactionMQProducer producer = new TransactionMQProducer("soak-" + Soak.IDC);
+  private final TransactionMQProducer producer = new TransactionMQProducer("soak-" + Soak.SENDER);
   private final Random seeds;
   /** A transaction that is missing here has been rolled back. */
   private final Map<String, Decision> decisions = new ConcurrentHashMap<>();
@@ -49,13 +51,17 @@ final class SoakProducers implements TransactionListener, SendMessageHook {
     seeds = new Random(seed + Soak.IDC.hashCode());
     Soak.configure(producer, nameServers);
     producer.setTransactionListener(this);
-    producer.setCompressMsgBodyOverHowmuch(Integer.MAX_VALUE);
+    if (!Soak.KEEPS_DEFAULTS) producer.setCompressMsgBodyOverHowmuch(Integer.MAX_VALUE);
     producer.getDefaultMQProducerImpl().registerSendMessageHook(this);
     producer.start();
-    for (String kind : UNORDERED_KINDS) {
+    for (String kind : Soak.KEEPS_DEFAULTS ? OLD_CLIENT_KINDS : UNORDERED_KINDS) {
       int pauseMs = kind.equals("plain") ? 500 : kind.equals("batched") ? 2_500 : 1_000;
       repeat(pauseMs, random -> send(kind, "orders", SMALL_BYTES, SoakMessages.drawFailures(random), random));
     }
+    if (!Soak.KEEPS_DEFAULTS) sendToOtherTopics();
+  }
+
+  private void sendToOtherTopics() {
     repeat(700, random -> send("ordered", "steps", SMALL_BYTES, SoakMessages.drawFailures(random), random));
     repeat(1_000, this::sendToScratch);
     repeat(8_000, this::sendLarge);

@@ -7,7 +7,15 @@ import { CLUSTER } from '../../rocketmq/ground.ts';
 import { type Action, attempt, ACTIONS as SOAK_ACTIONS } from '../actions.ts';
 import { pick } from '../scene.ts';
 import { unhandled } from './judge.ts';
-import { MAIN_TOPIC, SCRATCH_GROUP, SCRATCH_TOPIC, SET, STANDING_GROUPS, TOPIC_QUEUES } from './layout.ts';
+import {
+  MAIN_TOPIC,
+  OLD_CLIENT_GROUP,
+  SCRATCH_GROUP,
+  SCRATCH_TOPIC,
+  SET,
+  STANDING_GROUPS,
+  TOPIC_QUEUES,
+} from './layout.ts';
 import { isAcknowledged } from './ledger.ts';
 import {
   insistOnMqadmin,
@@ -93,7 +101,7 @@ const groupStopped: Action<OneSetScene> = async ({ clients, recorder }, random) 
 
 /** The oldest of these groups retires, to save processor time. */
 const groupBegins: Action<OneSetScene> = async ({ clients, ledger, recorder }, random) => {
-  const newGroups = ledger.groups.filter(({ start }) => start === 'last');
+  const newGroups = ledger.groups.filter((group) => group.start === 'last' && group !== OLD_CLIENT_GROUP);
   const retiring = newGroups.at(-MOST_NEW_GROUPS);
   if (retiring !== undefined) ledger.retirements[retiring.name] = recorder.now();
   const style = pick(random, ['push', 'push', 'pop', 'pull'] as const);

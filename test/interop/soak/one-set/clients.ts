@@ -3,7 +3,7 @@ import { z } from 'zod';
 import { IDCS } from '../../../support/ground.ts';
 import type { Idc, RocketmqGround } from '../../rocketmq/ground.ts';
 import type { Recorder } from '../recorder.ts';
-import { MAIN_TOPIC, SET } from './layout.ts';
+import { MAIN_TOPIC, OLD_CLIENT_GROUP, SET } from './layout.ts';
 import {
   type ConsumerGroup,
   deliverySchema,
@@ -12,6 +12,7 @@ import {
   type Send,
   sendSchema,
 } from './ledger.ts';
+import { OldClient } from './old-client.ts';
 
 const COLLECT_PAUSE_MS = 300;
 const recordsSchema = z.array(z.discriminatedUnion('type', [sendSchema, deliverySchema]));
@@ -27,12 +28,14 @@ export class Clients {
   /** The groups whose members run. */
   readonly running = new Set<ConsumerGroup>();
   traffic: Traffic = 'steady';
+  readonly old: OldClient;
   readonly #agents: RocketmqGround['agents'];
   readonly #recorder: Recorder;
   readonly #ledger: Ledger;
 
-  constructor({ agents }: RocketmqGround, recorder: Recorder, ledger: Ledger) {
-    this.#agents = agents;
+  constructor(ground: RocketmqGround, recorder: Recorder, ledger: Ledger) {
+    this.old = new OldClient(ground, (records) => this.#add(records, null));
+    this.#agents = ground.agents;
     this.#recorder = recorder;
     this.#ledger = ledger;
   }
@@ -46,19 +49,31 @@ export class Clients {
     this.#recorder.repeat(COLLECT_PAUSE_MS, () => this.collect());
   }
 
-  async collect(): Promise<void> {
-    const timeOf = (wallMs: number): number => this.#recorder.timeOf(wallMs);
-    for (const idc of IDCS)
-      for (const record of recordsSchema.parse(await this.#agents[idc].ask('soak', 'records'))) {
-        const atMs = timeOf(record.atMs);
-        if (record.type === 'send') this.#addSend(idc, { ...record, fromMs: timeOf(record.fromMs), atMs });
-        else this.#ledger.deliveries.push({ ...record, atMs, untilMs: timeOf(record.untilMs) });
-      }
+  async startOldClient(idc: Idc, seed: number): Promise<void> {
+    this.#ledger.groups.push(OLD_CLIENT_GROUP);
+    await this.old.start(idc, seed);
+    this.running.add(OLD_CLIENT_GROUP);
+    this.#recorder.repeat(COLLECT_PAUSE_MS, () => this.old.collect());
   }
 
-  #addSend(idc: Idc, send: Send): void {
+  async collect(): Promise<void> {
+    for (const idc of IDCS) this.#add(await this.#agents[idc].ask('soak', 'records'), idc);
+  }
+
+  /** `witnessIdc` is null for the old client. It finds a new master too late to show when the set has recovered. */
+  #add(records: unknown, witnessIdc: Idc | null): void {
+    const timeOf = (wallMs: number): number => this.#recorder.timeOf(wallMs);
+    for (const record of recordsSchema.parse(records)) {
+      const atMs = timeOf(record.atMs);
+      if (record.type === 'send')
+        this.#addSend(witnessIdc, { ...record, fromMs: timeOf(record.fromMs), atMs });
+      else this.#ledger.deliveries.push({ ...record, atMs, untilMs: timeOf(record.untilMs) });
+    }
+  }
+
+  #addSend(idc: Idc | null, send: Send): void {
     this.#ledger.sends.push(send);
-    if (send.kind !== 'plain' || send.topic !== MAIN_TOPIC) return;
+    if (idc === null || send.kind !== 'plain' || send.topic !== MAIN_TOPIC) return;
     this.#recorder.timeline.writes.push({
       atMs: send.atMs,
       witness: witnessOf(idc),
@@ -72,7 +87,7 @@ export class Clients {
 
   async setTraffic(traffic: Traffic): Promise<void> {
     this.traffic = traffic;
-    await this.#tell(IDCS, 'traffic', traffic);
+    await Promise.all([this.#tell(IDCS, 'traffic', traffic), this.old.setQuiet(traffic === 'quiet')]);
   }
 
   /** When the topic has been closed, none of its sends is in flight. */

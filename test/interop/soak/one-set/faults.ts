@@ -2,14 +2,18 @@
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { SeededRandom } from '../../../../src/core/primitives/seeded-random.ts';
-import type { Broker } from '../../rocketmq/broker.ts';
+import { RESPONSE } from '../../../../src/rocketmq/wire/codes.ts';
+import { eventually } from '../../../support/eventually.ts';
+import { remotingClient } from '../../../support/remoting-client.ts';
+import { BROKER_PORT, type Broker } from '../../rocketmq/broker.ts';
 import { FAULTS as SOAK_FAULTS } from '../faults/catalogue.ts';
 import { cutOffIdc, cutPowerOf } from '../faults/clean.ts';
 import { dropLargePackets } from '../faults/grey.ts';
 import { atServer, type Inject } from '../faults/targets.ts';
+import { SEEDS } from '../plan.ts';
 import { pick } from '../scene.ts';
 import { seconds } from '../timeline.ts';
-import { SET } from './layout.ts';
+import { OLD_CLIENT_GROUP, oldClientHostIn, SET } from './layout.ts';
 import { brokerNamed, masterBroker, type OneSetScene, setDetail } from './scene.ts';
 
 /** The least age of an older disk. */
@@ -19,6 +23,7 @@ const ELECTION_IN_FLIGHT_MS = 1_000;
 const LONGEST_STAGGER_MS = 5_000;
 /** RocketMQ marks its disk as full above 90%, but first looks at it a minute after its start. */
 const NEARLY_FULL = { share: 0.93, leastUptimeMs: 60_000 };
+const GET_CONSUMER_LIST = 38;
 const DISK_LOSSES = ['emptied', 'replaced', 'older', 'unflushed'] as const;
 type DiskLoss = (typeof DISK_LOSSES)[number];
 
@@ -28,6 +33,36 @@ const masterIsolated = atServer([SET], 'master', async ({ ground }, { name }) =>
   const { heal } = await ground.sites.cut(name, others);
   return { what: `${name} is cut off from its slaves and the nodes`, repair: heal };
 });
+
+/** A broker knows a consumer from its first heartbeat on, and the old client sends one every 30 s. */
+async function knowsOldClient({ host }: Broker): Promise<boolean> {
+  const client = await remotingClient({ host: host.address, port: BROKER_PORT });
+  const fields = { consumerGroup: OLD_CLIENT_GROUP.name };
+  const { code } = await client.ask(GET_CONSUMER_LIST, { fields }).finally(client.close);
+  return code === RESPONSE.success;
+}
+
+/**
+ * The old client crashes. Its successor starts in the master's IDC and gets its routes, but reaches no broker yet. Then that IDC is
+ * cut off, and the master restarts without getting a role. So the successor takes the queues over at that broker.
+ */
+const restartsInCutOffIdc: Inject<OneSetScene> = async (scene, random) => {
+  const { ground, clients, faultyHosts } = scene;
+  const master = masterBroker(scene);
+  const { idc } = master.place;
+  const brokers = ground.servers.map(({ name }) => name);
+  // A second fault must not replace the master while the successor starts.
+  for (const name of brokers) faultyHosts.add(name);
+  await clients.old.crash();
+  const withoutBrokers = await ground.sites.cut(oldClientHostIn(idc), brokers);
+  await clients.old.start(idc, random.integer(0, SEEDS));
+  const cut = await cutOffIdc(scene, idc);
+  await master.kill();
+  await master.start();
+  await withoutBrokers.heal();
+  await eventually(`${master.name} knows the old client`, () => knowsOldClient(master));
+  return { ...cut, what: `${cut.what}, and ${master.name} and the old client restart there` };
+};
 
 /** Copies the store of a running broker, unless an earlier restart has left a copy. */
 async function ensureOlderCopy({ ground, recorder }: OneSetScene, broker: Broker): Promise<void> {
@@ -134,6 +169,7 @@ export const FAULTS = {
   masterIsolated,
   masterIdcCutOff: (scene) => cutOffIdc(scene, masterBroker(scene).place.idc),
   masterIdcLosesPower: (scene) => cutPowerOf(scene, masterBroker(scene).place.idc),
+  restartsInCutOffIdc,
   masterDiskLost: diskLost('master'),
   slaveDiskLost: diskLost('slave'),
   masterDiskFull: atServer([SET], 'master', fillDisk),

@@ -1,6 +1,7 @@
 /** Three nodes, and one RocketMQ set of three brokers with the plug-in. */
 import { join } from 'node:path';
 import { must } from '../../../../src/core/primitives/assert.ts';
+import { IDCS } from '../../../support/ground.ts';
 import { delaySites } from '../../../support/site-delay.ts';
 import { PATIENT_CONSENSUS } from '../../../support/tier.ts';
 import type { Progress } from '../../progress.ts';
@@ -11,7 +12,7 @@ import { prepareGround } from '../../rocketmq/prepare.ts';
 import { brokerServersOf, type SoakGround } from '../ground.ts';
 import { USUAL_LATENCY } from '../layout.ts';
 import { Disks } from './disks.ts';
-import { BROKER_PROPERTIES, BROKER_SETTINGS, CLIENT_PROPERTIES, SET } from './layout.ts';
+import { BROKER_PROPERTIES, BROKER_SETTINGS, CLIENT_PROPERTIES, oldClientHostIn, SET } from './layout.ts';
 
 const BROKER_IDCS = ['idc-a', 'idc-a', 'idc-b'] as const;
 /** A broker's start takes a whole core, and must not cost the nodes their leader. */
@@ -22,6 +23,7 @@ export type OneSetGround = SoakGround & { readonly disks: Disks };
 function plannerOf(release: string, disks: Disks): GroundPlanner {
   return async (directory, sites) => {
     for (const position of BROKER_IDCS.keys()) await disks.mount(join(directory, `${SET}-${position + 1}`));
+    for (const idc of IDCS) await sites.host(idc, oldClientHostIn(idc));
     return {
       sets: [
         {

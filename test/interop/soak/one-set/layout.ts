@@ -32,6 +32,17 @@ export const STANDING_GROUPS: readonly ConsumerGroup[] = [
   SCRATCH_GROUP,
 ];
 
+/** Its one member is a client of RocketMQ 4.9 with default settings, which crashes and is replaced in either IDC. */
+export const OLD_CLIENT_GROUP: ConsumerGroup = {
+  name: 'old-client',
+  topic: MAIN_TOPIC,
+  style: 'push',
+  start: 'last',
+  idcs: IDCS,
+};
+
+export const oldClientHostIn = (idc: string): string => `old-client-${idc}`;
+
 const EVERY_HOUR = Array.from({ length: 24 }, (_, hour) => hour).join(';');
 
 /** These come on top of the advised settings. They shorten RocketMQ's own waits, and make its files small. */

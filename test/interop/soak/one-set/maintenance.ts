@@ -16,6 +16,8 @@ import { insistOnMqadmin, masterBroker, type OneSetScene, setDetail } from './sc
 export const OVERDUE_MS = 120_000;
 /** The brokers' own records of a message, such as a POP checkpoint or a retry, follow it in the log. */
 const RETENTION = { leastMs: 60_000, marginMs: 15_000 };
+/** The files of an unhandled message stay this long, because several episodes in a row can keep the old client from reading. */
+const KEPT_UNHANDLED_MS = 3 * OVERDUE_MS;
 /** A new master has this long to add the end of its log to its consume queues. */
 const SECOND_READING_AFTER_MS = 3_000;
 const LATEST_ELECTIONS = 50;
@@ -134,7 +136,7 @@ export async function readBack(scene: OneSetScene): Promise<void> {
 export function expireFiles({ ground, ledger, recorder }: OneSetScene): void {
   const nowMs = recorder.now();
   const horizonMs = unhandled(ledger)
-    .filter(({ atMs }) => atMs > nowMs - OVERDUE_MS)
+    .filter(({ atMs }) => atMs > nowMs - KEPT_UNHANDLED_MS)
     .reduce(
       (least, { send }) => Math.min(least, send.fromMs - RETENTION.marginMs),
       nowMs - RETENTION.leastMs,

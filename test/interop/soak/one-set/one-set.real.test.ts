@@ -64,7 +64,7 @@ async function losesNoMessage(seed: number, minutes: number, release: string): P
 
 describe('every message that one RocketMQ set acknowledges reaches its handlers', NEEDS_JAVA, () => {
   // This seed creates a topic again, loses the master's IDC under large messages, kills all brokers, and damages a slave's disk.
-  test('for two minutes', () => losesNoMessage(21_293, 2, NEWEST_RELEASE));
+  test('for two minutes', () => losesNoMessage(17_516, 2, NEWEST_RELEASE));
 
   test('for the chosen seed, time and release', long('soak'), () =>
     losesNoMessage(CHOSEN.SOAK_SEED, CHOSEN.SOAK_MINUTES ?? 30, CHOSEN.SOAK_RELEASE),

@@ -44,6 +44,7 @@ const MASTER_LOSSES: Deck<FaultName> = {
   masterIdcCutOff: 2,
   brokerMaster: 2,
   masterIdcLosesPower: 1,
+  restartsInCutOffIdc: 2,
 };
 const DISK_FAULTS: Deck<FaultName> = {
   masterDiskLost: 1,

@@ -36,7 +36,8 @@ const BULK_KILOBITS = { least: 10_000, most: 20_000 };
 const QUIET = { idleMs: 8_000, longestWaitMs: 30_000 };
 /** A slave that has been slow several times stays out of the sync state set for 160 s. */
 const STUCK_AFTER_MS = 200_000;
-const DRAIN = { pauseMs: 1_000, leastMs: 20_000 };
+/** With its default periods, the old client can need 80 s for a new route, a heartbeat and a rebalance. */
+const DRAIN = { pauseMs: 1_000, leastMs: 90_000 };
 
 /** Waits until the master's log has stopped growing. A transaction or a retry that never ends can prevent that. */
 async function awaitIdleLog(scene: OneSetScene): Promise<void> {
@@ -134,6 +135,7 @@ async function startClients(scene: OneSetScene, seed: number): Promise<void> {
   for (const [topic, queues] of Object.entries(TOPIC_QUEUES)) await updateTopic(scene, topic, queues);
   await clients.startProducers(seed);
   for (const group of STANDING_GROUPS) await clients.join(group);
+  await clients.startOldClient('idc-b', seed);
   for (const { name, address } of ground.rocketmq.brokers)
     await eventually(`${name} has the topics`, async () => {
       const topics = await clients.topicsAt(address);
@@ -207,4 +209,5 @@ export async function search(
   }
   recorder.timeline.endMs = recorder.now();
   await recorder.close();
+  await scene.clients.old.end();
 }
