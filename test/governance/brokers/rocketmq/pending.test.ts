@@ -68,7 +68,8 @@ test('a popped message holds the topic until the broker has revived it, and the 
   master.store(TIMERS, checkpointOf('orders', 10 * HOUR_MS));
   master.store(TIMERS, checkpointOf('refunds', 12 * HOUR_MS), 2 * recordsPerRound);
   master.timerFiledOffset = 1 + 2 * recordsPerRound;
-  master.otherTimers.set(REVIVE, master.timerFiledOffset);
+  // The wheel's count can be too low.
+  master.otherTimers.set(REVIVE, 0);
   await pollux(DRAIN);
   await waits(
     /billing may hold unacknowledged POP messages of broker-a, whose invisible time ends in [\d.]+ h/,
@@ -111,7 +112,7 @@ test('a timer counts before the wheel has filed it, and where the wheel has misc
   await pollux(DRAIN);
   await waits(/broker-a has yet to deliver 1 timer message of the topic; wait until they are due/);
   master.store(TIMERS, timer);
-  Object.assign(master, { timers: -1, timerFiledOffset: 2 });
+  Object.assign(master, { timers: 0, timerFiledOffset: 2 });
   await waits(/broker-a has yet to deliver 2 timer messages/);
   master.timerReadWallMs += 70_000;
   await reach(/^over/);

@@ -5,11 +5,16 @@
 import { z } from 'zod';
 import { BoundedMap } from '../../../../core/primitives/bounded-map.ts';
 import { accepted, type Result, refused } from '../../../../core/primitives/refusal.ts';
+import { popRetryTopics, RETRY_PREFIX } from '../../../../core/state/rocketmq/topic-queries.ts';
 import { GOVERNANCE_LIMITS } from '../../../topics/limits.ts';
 import type { BrokerHost } from '../../host.ts';
 import { atSet } from '../messages/at-set.ts';
 import { costOf, readOffsets } from '../requests.ts';
+import type { RetiringTopic } from './topic-on-set.ts';
 import { PendingWatch } from './watch.ts';
+
+/** A part of the keys under which a broker's own services store their progress. */
+const OF_BROKERS_OWN_GROUP = '@CID_RMQ_SYS_';
 
 export const pendingOrderSchema = z.object({
   cluster: z.string(),
@@ -42,6 +47,19 @@ export type PendingMessages = z.output<typeof pendingMessagesSchema>;
  */
 export type PendingCheck = (order: PendingOrder) => Promise<Result<PendingMessages>>;
 
+/** The offsets that a watch reads. It keeps them between its rounds, so it must not get a broker's whole table. */
+function offsetsFor(
+  { topic, readers }: Pick<PendingOrder, 'topic' | 'readers'>,
+  all: RetiringTopic['offsets'],
+): RetiringTopic['offsets'] {
+  const wanted = new Set(
+    readers.flatMap((group) =>
+      [topic, RETRY_PREFIX + group, ...popRetryTopics(group, topic)].map((name) => `${name}@${group}`),
+    ),
+  );
+  return new Map([...all].filter(([key]) => wanted.has(key) || key.includes(OF_BROKERS_OWN_GROUP)));
+}
+
 /** Returns this node's check, which remembers what its earlier rounds have read. */
 export function ownPendingCheck(host: BrokerHost): PendingCheck {
   const watches = new BoundedMap<string, PendingWatch>(GOVERNANCE_LIMITS.sweep.watches);
@@ -56,7 +74,8 @@ export function ownPendingCheck(host: BrokerHost): PendingCheck {
       if (!read.ok) return read;
       const sdkReaders = isSdkTopic ? readers : facts.proxiedGroups;
       const { wallMs } = host.brokers.clock.now();
-      const known = { offsets: read.value.offsetTable, sdkReaders, wallMs, settledLetters: facts.settled };
+      const offsets = offsetsFor({ topic, readers }, read.value.offsetTable);
+      const known = { offsets, sdkReaders, wallMs, settledLetters: facts.settled };
       const found = await watch.check({ master, cluster, topic, set, oldQueues, readers, ...known }, stage);
       return found.ok ? accepted({ ...found.value, cost: costOf(master) }) : found;
     });

@@ -17,14 +17,12 @@ import { GOVERNANCE_LIMITS } from '../../../topics/limits.ts';
 import { askForEach, readExtents, readMembers } from '../requests.ts';
 import { readEntries, viewMessage } from '../stored-messages.ts';
 import { Sweep, type Swept } from './sweep.ts';
-import { TIMER_TOPIC, type TimerWheel } from './timer-wheel.ts';
+import { POP_TAGS_CODES, TIMER_TOPIC, type TimerWheel } from './timer-wheel.ts';
 import { type BrokerProperties, boundsOf, type RetiringTopic } from './topic-on-set.ts';
 
 const { sweep: LIMITS, popInvisibleMs: INVISIBLE_MS } = GOVERNANCE_LIMITS;
 const REVIVE_PREFIX = 'rmq_sys_REVIVE_LOG_';
 const REVIVE_GROUP = 'CID_RMQ_SYS_REVIVE_GROUP';
-/** Java's hash code of the tag `ck`. */
-const CHECKPOINT_TAGS_CODE = 3_176;
 
 /** RocketMQ's `PopCheckPoint`: the topic, the consumer group, the time of the request and the invisible time. */
 const checkpointSchema = z
@@ -92,16 +90,12 @@ export class PopCheckpoints {
     if (!start.ok) return start;
     const bounds = await boundsOf(master, TIMER_TOPIC);
     if (!bounds.ok) return bounds;
-    // No older checkpoint is pending if the wheel and the revive queues have none. The newest records are read even
-    // then, because the wheel's count can be too low.
-    const isIdle = wheel.countOf(reviveTopic) === 0 && waiting.value.length === 0;
-    const newest = isIdle ? wheel.filedOffset - LIMITS.recordsPerRound : 0;
     return this.#sweep.advance(master, `${key} ${groups}`, [
       {
         ...bounds.value,
         name: `checkpoints of ${invisibleMs} ms`,
-        from: Math.max(start.value, newest),
-        tagsCode: CHECKPOINT_TAGS_CODE,
+        from: start.value,
+        readsTag: (tagsCode) => tagsCode === POP_TAGS_CODES.ck,
         identify(message) {
           const found = checkpointIn(message);
           if (found === null) return null;
@@ -124,7 +118,7 @@ export class PopCheckpoints {
       const until = Math.min(maxOffset, from + LIMITS.entriesPerRequest);
       const entries = await readEntries(master, reviveTopic, queue, from, until);
       if (!entries.ok) return entries;
-      const checkpoint = entries.value.find(({ tagsCode }) => tagsCode === CHECKPOINT_TAGS_CODE);
+      const checkpoint = entries.value.find(({ tagsCode }) => tagsCode === POP_TAGS_CODES.ck);
       if (checkpoint === undefined) this.#revivedOffsets.set(queue, until);
       const first = checkpoint ?? (until < maxOffset ? entries.value.at(-1) : undefined);
       if (first === undefined) return accepted([]);

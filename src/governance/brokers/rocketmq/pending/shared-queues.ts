@@ -11,7 +11,7 @@ import { SCHEDULE_TOPIC } from '../old-queues.ts';
 import { askForEach, readExtents } from '../requests.ts';
 import { hasFailedIn, settledOffsets } from '../stored-messages.ts';
 import type { SweptQueue } from './sweep.ts';
-import { TIMER_TOPIC, type TimerWheel } from './timer-wheel.ts';
+import { POP_TAGS_CODES, TIMER_TOPIC, type TimerWheel } from './timer-wheel.ts';
 import { boundsOf, type RetiringTopic } from './topic-on-set.ts';
 
 export type PendingRecord =
@@ -39,25 +39,33 @@ async function halfMessages(at: RetiringTopic): Queues {
   ]);
 }
 
-/** The timers that the wheel's count omits: those that are not filed yet, or all of them if the count is wrong. */
+/** The timers that the wheel's count omits: those that are not filed yet, or all of them once that count shows none. */
 async function uncountedTimers(at: RetiringTopic, wheel: TimerWheel | null): Queues {
   if (wheel === null) return accepted([]);
   const bounds = await boundsOf(at.master, TIMER_TOPIC);
   if (!bounds.ok) return bounds;
-  const isCountWrong = wheel.countOf(at.topic) < 0;
+  const unfiled: SweptQueue<PendingRecord> = {
+    ...bounds.value,
+    name: 'unfiled timers',
+    from: wheel.filedOffset,
+    identify: (message) =>
+      isForOldQueue(at, message)
+        ? { kind: 'timer', dueWallMs: Number(message.properties.get('TIMER_OUT_MS')) }
+        : null,
+  };
+  const count = wheel.countOf(at.topic);
+  if (count === null || count > 0) return accepted([unfiled]);
   const deliveredWallMs = wheel.readWallMs - GOVERNANCE_LIMITS.sweep.dueSlackMs;
-  return accepted([
-    {
-      ...bounds.value,
-      name: isCountWrong ? 'all timers' : 'unfiled timers',
-      from: isCountWrong ? 0 : wheel.filedOffset,
-      identify: (message) =>
-        isForOldQueue(at, message)
-          ? { kind: 'timer', dueWallMs: Number(message.properties.get('TIMER_OUT_MS')) }
-          : null,
-      isPending: (found) => !isCountWrong || (found.kind === 'timer' && found.dueWallMs > deliveredWallMs),
-    },
-  ]);
+  const filed: SweptQueue<PendingRecord> = {
+    ...unfiled,
+    name: 'filed timers',
+    from: 0,
+    until: wheel.filedOffset,
+    // A busy set stores millions of POP's records a day.
+    readsTag: (tagsCode) => !Object.values<number>(POP_TAGS_CODES).includes(tagsCode),
+    isPending: (found) => found.kind === 'timer' && found.dueWallMs > deliveredWallMs,
+  };
+  return accepted([unfiled, filed]);
 }
 
 /** The delay levels hold the producers' delayed messages, and the retries of push consumers until they are due. */

@@ -26,8 +26,8 @@ export type SweptQueue<Found> = {
   /** The broker's progress: the records before this offset need nothing more. */
   readonly from: number;
   readonly until: number;
-  /** If given, only the records with this hash of their tag are read. */
-  readonly tagsCode?: number;
+  /** If given, only the records whose tag has such a hash are read. */
+  readsTag?(tagsCode: number): boolean;
   /** Returns null for a record of another topic. */
   identify(message: StoredMessage): Found | null;
   /** Whether the record at this offset needs nothing more, although the broker's progress has not passed it. */
@@ -95,7 +95,7 @@ async function readNewest<Found>(
   for (const { physicOffset, physicSize, tagsCode } of entries.value.toReversed()) {
     if (wanted.length >= budget.records || budget.bytes <= 0) break;
     until -= 1;
-    if ((source.tagsCode ?? tagsCode) !== tagsCode || source.isSettled?.(until)) continue;
+    if (source.readsTag?.(tagsCode) === false || source.isSettled?.(until)) continue;
     wanted.push({ offset: until, physicOffset });
     budget.bytes -= physicSize;
   }

@@ -11,13 +11,19 @@ import {
 /** A broker stores each timer in this topic first, and files it in the wheel a moment later. */
 export const TIMER_TOPIC = 'rmq_sys_wheel_timer';
 
+/** Java's hash codes of the tags of POP's checkpoints and acknowledgements, which are timers too. */
+export const POP_TAGS_CODES = { ck: 3_176, ack: 96_393, bAck: 2_985_159 } as const;
+
 export type TimerWheel = {
   /** The time, by the broker's clock, up to which the wheel has delivered. */
   readonly readWallMs: number;
   /** The offset in `TIMER_TOPIC` before which all timers are filed. */
   readonly filedOffset: number;
-  /** The filed timers of a topic. RocketMQ 5.1.4 counts one too few for each timer that was due before it was filed. */
-  countOf(topic: string): number;
+  /**
+   * The filed timers of a topic, or null if it never had any. The count can be too low: after a change of master, and before
+   * RocketMQ 5.3.2 by one for each timer that was due before it was filed.
+   */
+  countOf(topic: string): number | null;
 };
 
 export async function readTimerWheel(master: AdminConnection): Promise<Result<TimerWheel>> {
@@ -30,6 +36,6 @@ export async function readTimerWheel(master: AdminConnection): Promise<Result<Ti
     return refused('brokerRefused', `The timer checkpoint of ${master.address} has an unknown form.`);
   const metrics = await master.read(timerMetricsSchema, { code: ADMIN_REQUEST.getTimerMetrics });
   if (!metrics.ok) return metrics;
-  const countOf = (topic: string): number => metrics.value.timingCount.get(topic)?.count ?? 0;
+  const countOf = (topic: string): number | null => metrics.value.timingCount.get(topic)?.count ?? null;
   return accepted({ readWallMs, filedOffset, countOf });
 }
