@@ -98,7 +98,7 @@ public final class AclCopier extends SlaveLoop {
     }
   }
 
-  /** Takes the lock for one user at a time, so that a promotion does not wait for a long copy. */
+  /** Takes the lock for the comparison, and then for one user at a time, so that a promotion does not wait for a long copy. */
   private boolean adopt(AclSnapshot snapshot) {
     boolean isComplete = true;
     for (String user : beginCopy(snapshot)) isComplete &= adoptUser(user, snapshot);

@@ -39,6 +39,10 @@ final class AclDeletions {
     return names.stream().filter(name -> !table.containsKey(name)).collect(Collectors.toList());
   }
 
+  boolean has(String name) {
+    return names.contains(name);
+  }
+
   void add(String name) {
     List<String> next = new ArrayList<>(names);
     next.remove(name);

@@ -19,7 +19,7 @@ public final class AclEdits implements Processors.Interceptor {
   private static final int DELETE_USER = 3003;
   private static final int CREATE_ACL = 3006;
   private static final int UPDATE_ACL = 3007;
-  private static final int DELETE_ACL = 3008;
+  static final int DELETE_ACL = 3008;
 
   /** The JSON of a user, with RocketMQ's defaults. */
   public static final class UserFields {
@@ -55,7 +55,7 @@ public final class AclEdits implements Processors.Interceptor {
     int code = request.getCode();
     String user = code >= CREATE_ACL ? LocalAclTable.userIn(Processors.fieldOf(request, "subject")) : Processors.fieldOf(request, "username");
     if (code == DELETE_USER) return acl.deleteUser(user, stock);
-    if (code == DELETE_ACL) return acl.deleteRights(user, stock);
+    if (code == DELETE_ACL) return deleteRights(user, stock);
     RemotingCommand answer = acl.edit(user, stock);
     // RocketMQ refuses an existing user with this code. It uses another one if the requester may not create a super user.
     boolean mayExist = code == CREATE_USER && answer.getCode() == ResponseCode.NO_PERMISSION;
@@ -64,6 +64,13 @@ public final class AclEdits implements Processors.Interceptor {
       return RemotingCommand.createResponseCommand(ResponseCode.SUCCESS, null);
     }
     return answer;
+  }
+
+  /** RocketMQ refuses to delete rights that are gone. A slave can copy their deletion before mqadmin deleteAcl -c reaches it. */
+  private RemotingCommand deleteRights(String user, Callable<RemotingCommand> stock) throws Exception {
+    RemotingCommand answer = acl.deleteRights(user, stock);
+    boolean isDone = mastership.masterEpoch() == null && acl.hasDeletedRightsOf(user);
+    return isDone ? RemotingCommand.createResponseCommand(ResponseCode.SUCCESS, null) : answer;
   }
 
   private boolean hasAlready(String user, byte[] requested) {

@@ -99,6 +99,10 @@ public final class BrokerAcl {
     return edit(user, request);
   }
 
+  synchronized boolean hasDeletedRightsOf(String user) {
+    return rights != null && deletedRights.has(user) && rights.read(user) == null;
+  }
+
   synchronized AclSnapshot snapshot() {
     Map<String, String> allUsers = users.readAll();
     boolean offersRights = rights != null && rights.isInUse();

@@ -40,4 +40,21 @@ class AclEditsTest {
     assertEquals(NO_PERMISSION, create("{'password':'secret'}", NO_PERMISSION));
     assertEquals(SYSTEM_ERROR, create("{'password':'secret','userType':'Super'}", SYSTEM_ERROR));
   }
+
+  private int deleteRightsOf(String user) throws Exception {
+    RemotingCommand request = RemotingCommand.createRequestCommand(AclEdits.DELETE_ACL, null);
+    request.addExtField("subject", "User:" + user);
+    return new AclEdits(slave.acl, () -> null).answer(request, () -> RemotingCommand.createResponseCommand(NO_PERMISSION, null)).getCode();
+  }
+
+  @Test
+  void aSlaveAcceptsADeletionOfRightsThatItHasCopiedAlready(@TempDir Path folder) throws Exception {
+    MemoryAcl master = new MemoryAcl(folder, "master");
+    master.set("shop", "secret", "Pub");
+    slave.copy(master);
+    master.deleteRights("shop");
+    slave.copy(master);
+    assertEquals(SUCCESS, deleteRightsOf("shop"));
+    assertEquals(NO_PERMISSION, deleteRightsOf("mistyped"));
+  }
 }
