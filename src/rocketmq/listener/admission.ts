@@ -53,7 +53,7 @@ export class Admission {
     }
     if (sender.isPeriodic) {
       hosts.noteContact(sender, channel, KEY_DIGEST.exec(textIn(request.fields, 'keyDigest'))?.[0] ?? null);
-      // A broker with an account needs no stored host, and must lose its access with that account.
+      // A broker with an account needs no stored host.
       if (secret === null && this.#isWorthStoring(sender, channel.host)) this.#inherit(sender, channel.host);
     }
     return run();
