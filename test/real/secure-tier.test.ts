@@ -150,10 +150,10 @@ async function allWriteOn(): Promise<void> {
   );
 }
 
-test('the doctor finds one gap, and a caller without TLS, trust or token is told what it lacks', async () => {
+test('the doctor finds no gap, and a caller without TLS, trust or token is told what it lacks', async () => {
   const { tier } = ground;
   const findings = (await operate(ground, 'doctor')).split('\n').filter((line) => / security /.test(line));
-  assert.match(findings.join('\n'), /^\s*advice +security +Anybody may register as a RocketMQ broker[^\n]*$/);
+  assert.match(findings.join('\n'), /^\s*ok +security +all ports enforce TLS[^\n]*$/);
   const plainUrl = tier.nodes[0].httpUrl.replace('https', 'http');
   for (const [change, why] of [
     [{ POLLUX_NODES: plainUrl, POLLUX_TOKEN: PLAIN_MARKER }, /accepts only TLS/],
