@@ -2,7 +2,7 @@
 import type { MetadataState } from '../../core/state/state.ts';
 import { REQUEST } from '../wire/codes.ts';
 import type { Fields, RemotingCommand } from '../wire/remoting-command.ts';
-import { type BrokerAt, type LinkKind, controllerLinksOf } from './broker-hosts.ts';
+import { type BrokerAt, controllerLinksOf, type LinkKind } from './broker-hosts.ts';
 import { brokerNameIn, textIn, wholeIn } from './names.ts';
 
 export type ClaimedBroker = BrokerAt & {
