@@ -34,14 +34,18 @@ import { takesOverPlatform } from './takeover.ts';
 import { throughGateway } from './two-sets.ts';
 import { ownersMoveBack } from './way-back.ts';
 
-/** More cases at once would let the brokers' requests time out on a machine with two cores. */
-const CASES_AT_ONCE = 12;
+/** More cases at once would starve the nodes' workers on a machine with two cores, and commands would time out. */
+const CASES_AT_ONCE = 9;
 
 /**
- * In these cases, one command has to log in at several Kafka brokers within its timeout. So they run after the others.
+ * In these cases, one command has to log in at several Kafka brokers, or to wait for the reconciliation of two RocketMQ
+ * masters, within its timeout. So they run after the others.
  */
-const needsCalm = (name: string, kind: Kind): boolean =>
-  kind === 'kafka' && ['stop', 'undone', 'anew'].includes(name);
+const CALM_CASES: Readonly<Record<Kind, readonly string[]>> = {
+  streams: [],
+  rocketmq: ['stop', 'undone', 'pause'],
+  kafka: ['stop', 'undone', 'anew'],
+};
 
 const sharedGround = () =>
   sharedSetUp(async () => startGround(await fetchedJars(), ENVIRONMENT.INTEROP_KEEP, progress));
@@ -55,7 +59,7 @@ function testPort(shared: SharedSetUp<Ground>): void {
         if (name === 'beyond' && kind === 'streams') continue;
         // The test `history` reads Kafka's compressed batches.
         if (name === 'packed' && kind !== 'rocketmq') continue;
-        if (needsCalm(name, kind) !== isCalm) continue;
+        if (CALM_CASES[kind].includes(name) !== isCalm) continue;
         test(`${name}-${kind}: ${what}`, async () => {
           const { ground, stocks } = await proxied.get();
           const stock =
