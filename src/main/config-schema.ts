@@ -247,10 +247,10 @@ const rocketmq = z.strictObject({
       'The addresses that may send administrative requests, such as `mqadmin deleteTopic`. By default, every address may send them. With an empty list, no address may.',
     ),
   brokerRanges: ranges
-    .min(1, 'needs a range, or no broker could be failed over')
+    .min(1, 'needs a range, or the node could connect to no broker')
     .optional()
     .describe(
-      "The addresses of brokers, and of their NAT gateways. A broker on a new host joins only from these ranges, or with a signature; by default, only from the node's own loopback addresses. If this is set, the node connects to no broker outside the ranges, and cannot fail such a broker over.",
+      "The addresses of brokers, and of their NAT gateways. A broker on a new host joins only from these ranges, or with a signature; by default, only from the node's own loopback addresses. If this is set, list all brokers, because the node connects to none outside the ranges.",
     ),
   orderMessageEnable: flag(
     false,

@@ -157,7 +157,7 @@ export class ListenerGuards {
         if (why !== 'outOfRange') return;
         warn(
           { address, why, total },
-          'a broker is registered outside rocketmq.brokerRanges: this node does not connect to it, and cannot fail it over',
+          'a broker is registered outside rocketmq.brokerRanges: this node does not connect to it, so it cannot probe, move or govern that broker',
         );
       },
     };

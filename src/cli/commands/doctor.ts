@@ -45,6 +45,7 @@ const ALERTS_OF: Readonly<Record<string, readonly string[]>> = {
   configuration: ['steeringSecretDiffers', 'configurationDiffers'],
   clocks: ['nodeClockDiffers', 'clockDiffers'],
   disks: ['nodeDiskSlow'],
+  brokers: ['brokerUnreachable', 'brokerRefuses'],
   certificates: [
     'certificateExpires',
     'certificateUnusable',

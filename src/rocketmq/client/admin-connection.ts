@@ -55,6 +55,12 @@ export type BrokerAdminRequest = {
 const noAnswer = (address: string): Result<never> =>
   refused('brokerUnreachable', `No broker answers at ${address}.`);
 
+const outOfRange = (address: string): Result<never> =>
+  refused(
+    'brokerUnreachable',
+    `The nodes do not connect to the broker at ${address}. Add its address to rocketmq.brokerRanges on every node.`,
+  );
+
 export class AdminConnection {
   requests = 0;
   answerBytes = 0;
@@ -79,6 +85,7 @@ export class AdminConnection {
     const endpoint = endpointOf(address);
     const dialled =
       endpoint && (await dial({ ...endpoint, tls: access.tls }, timeoutMs, mayDial, () => undefined));
+    if (dialled?.kind === 'outOfRange') return outOfRange(address);
     if (dialled?.kind !== 'connected') return noAnswer(address);
     const connection = new RemotingConnection(dialled.socket, BOUNDS, {
       onRequest: () => ({ code: RESPONSE.requestCodeNotSupported }),

@@ -65,7 +65,7 @@ export class Admission {
     const { name, address } = sender;
     if (hosts.hostsOf(sender).includes(host)) return null;
     if (!this.#ports.mayJoin(host) && !hosts.isHostOfSet(name, host))
-      return `it is no host of broker set ${name}. If it is a broker's host or NAT gateway, add it to rocketmq.brokerRanges on every node`;
+      return `it is no host of broker set ${name}. If it is a broker's host or NAT gateway, add it to rocketmq.brokerRanges on every node. List your other brokers there too, because a node connects to none outside that list`;
     const liveHost = hosts.isKnown(sender) ? hosts.liveHostOf(sender) : null;
     if (liveHost === null) return null;
     return `it acts as broker ${address} of ${name}, which is connected from ${liveHost}. If it is another broker, correct its brokerIP1. If it is the same one, list the nodes' own addresses in its namesrvAddr and controllerAddr`;

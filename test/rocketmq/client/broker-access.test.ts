@@ -135,6 +135,15 @@ for (const [code, remark, told] of [
     assert.ok(!answer.refusal.message.includes(account.accessKey), answer.refusal.message);
   });
 
+test('a job that may not connect to a broker names the setting, and not a silent broker', async (t) => {
+  const { broker } = await sceneOf(t, {});
+  const access = { account, tls: null, settings: { account: 'ACCOUNT', tls: 'TLS' } };
+  const target = { address: broker.address, access, mayDial: () => false, timeoutMs: WAIT_LIMIT_MS };
+  const answer = await AdminConnection.use(target, () => assert.fail('the node has connected'));
+  assert.ok(!answer.ok);
+  assert.match(answer.refusal.message, /Add its address to rocketmq\.brokerRanges/);
+});
+
 test('a refused role change is told although probes are answered, but not for ever', async (t) => {
   const { broker, client, time, ask, told } = await sceneOf(t, { account });
   const refuseOnce = async (): Promise<void> => {
