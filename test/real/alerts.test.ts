@@ -271,7 +271,7 @@ const WALKS: Readonly<Record<AlertCode, (name: string) => Promise<void>>> = {
   masterless: async (name) => {
     const broker = await addBroker(name);
     broker.freeze();
-    await shown(`${name}#${await told(name, /as soon as one of (\d) is back/)}`, 'silent');
+    await shown(`${name}#${await told(name, /as soon as broker (\d) is back/)}`, 'silent');
     broker.wake();
   },
   duplicateName: async (name) => {
