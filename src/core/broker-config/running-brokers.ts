@@ -108,7 +108,7 @@ function differences(set: ReadSet): ConfigFinding[] {
 }
 
 const ACL_REMEDY =
-  'Only a slave with the plug-in copies users and rights, and only from its master. If they were revoked, delete them at the other brokers. Otherwise copy them there with mqadmin copyUser and copyAcl.';
+  'Only a slave with the plug-in copies users and rights, and only from its master. If you have revoked that user or right, delete it at the other brokers. Otherwise copy it to this broker with mqadmin copyUser and copyAcl.';
 
 function lockouts(set: ReadSet): ConfigFinding[] {
   const brokers = knownOf(set);

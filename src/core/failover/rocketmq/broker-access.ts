@@ -96,7 +96,7 @@ function obstacleOf(set: BrokerSet, answer: RocketmqProbeAnswer): BrokerProbeObs
       return unreachable(
         answer.waitedMs > 0
           ? 'no answer'
-          : "its address is outside rocketmq.brokerRanges, or its certificate is rejected; the nodes' logs say which",
+          : 'the nodes do not dial it, or a certificate is rejected; see their logs',
       );
   }
 }
@@ -203,7 +203,7 @@ const REMEDIES: Readonly<Record<BrokerProbeObstacle['cause'], string>> = {
   brokerRefuses:
     "Unless the broker has a new store and only lacks its users, give the nodes the brokers' credentials and TLS settings under 'rocketmq' in their configuration.",
   brokerUnreachable:
-    'Open brokerIP1:listenPort to the nodes and include it in their rocketmq.brokerRanges, or set brokerIP1 to an address that they reach. Until then controllerAddr has to name all nodes.',
+    'Open brokerIP1:listenPort to the nodes, or set brokerIP1 to an address that they reach. If the nodes have rocketmq.brokerRanges, that list has to include brokerIP1. Until then controllerAddr has to name all nodes.',
 };
 
 function accessMessage(
