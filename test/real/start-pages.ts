@@ -33,6 +33,7 @@ const BLOCK_DONE = '--- end of block ---';
 /** One block may start several JVMs, one after the other. */
 const BLOCK_LIMIT_MS = 3 * WAIT_LIMIT_MS;
 const SHOWN_CHARACTERS = 2_000;
+const SHOWN_LAST_LINES = 3;
 /** A broker spends most of its start on a certificate for TLS, which the page does not use. */
 const JAVA_TOOL_OPTIONS = '-Dtls.server.mode=disabled -XX:+UseSerialGC';
 
@@ -167,7 +168,11 @@ export async function follow(
     const missing = (code.match(/(?<=# prints ).+/g) ?? []).filter((text) => !output.includes(text));
     if (isDone() && missing.length === 0) continue;
     const problem = isDone() ? `did not print ${missing.join(', ')}` : 'failed or did not end';
-    assert.fail(`This block ${problem}:\n${code}\n${output.slice(-3 * SHOWN_CHARACTERS)}\n${logsIn(folder)}`);
+    // CI shows only the first lines of a failure.
+    const lastLines = output.trim().split('\n').slice(-SHOWN_LAST_LINES).join(' | ');
+    assert.fail(
+      `This block ${problem}, after: ${lastLines}\n${code}\n${output.slice(-3 * SHOWN_CHARACTERS)}\n${logsIn(folder)}`,
+    );
   }
 }
 
