@@ -75,7 +75,7 @@ const SETTINGS: { readonly [Name in keyof Values]: Setting<Values[Name]> } = {
     option: () =>
       new Option(
         '--cooldown <duration>',
-        'the time after an automatic failover during which pollux does not replace a master that merely stops answering; 0s turns this cool-down off',
+        'the time after an automatic failover during which a master that merely stops answering is replaced only after 5 to 20 s; 0s turns this cool-down off',
       ).argParser(readDurationIn(0, LIMITS.longestCooldownMs)),
     text: durationText,
     shownDefault: exactDuration(GROUP_DEFAULTS.cooldownMs),

@@ -12,8 +12,8 @@ export const groupKeyOf = ({ cluster, name }: QualifiedGroupName): string => `${
 export const masterOf = (group: PulseGroup): PulseServer | null =>
   group.servers.find(({ role }) => role === 'master') ?? null;
 
-/** Reasons of moves that an operator requested. The page does not show these as failures. */
-const PLANNED_REASONS: readonly string[] = ['switchover', 'adoption', 'drill', 'operator'];
+/** Reasons of moves away from a running master. The page does not show these as failures. */
+const PLANNED_REASONS: readonly string[] = ['switchover', 'adoption', 'drill', 'operator', 'handover'];
 
 export const isFailingOver = ({ move }: PulseGroup): boolean =>
   move !== null && !PLANNED_REASONS.includes(move.reason);

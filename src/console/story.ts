@@ -89,6 +89,7 @@ const REASONS: Record<Reason, readonly [Story['cause'], string]> = openTable(
     operatorFailover: ['failure', 'Forced failover'],
     switchover: ['planned', 'Planned move'],
     operator: ['planned', 'Planned move'],
+    handover: ['planned', 'Handover'],
     drill: ['planned', 'Move of a drill'],
     observed: ['planned', 'Moved by somebody else'],
     adoption: ['firstMaster', 'Adopted'],

@@ -21,7 +21,16 @@ export const brokerSetRecordSchema = z.object({
   id: z.string(),
   cluster: knownNameSchema,
   brokerSet: knownNameSchema,
-  reason: z.enum(['firstMaster', 'adoption', 'masterLost', 'masterBack', 'operator', 'drill', 'epochAhead']),
+  reason: z.enum([
+    'firstMaster',
+    'adoption',
+    'masterLost',
+    'masterBack',
+    'operator',
+    'drill',
+    'epochAhead',
+    'handover',
+  ]),
   masterEpoch: countSchema,
   from: countSchema.nullable(),
   /** The id of the elected broker; null if no broker could be elected. */

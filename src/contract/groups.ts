@@ -299,7 +299,7 @@ export const groupDetailSchema = groupSummarySchema.extend({
   /** For each kind of client, a sentence on how it is protected against the loss of writes. */
   protection: z.array(z.object({ client: z.string(), protection: z.string() })),
   /**
-   * The current cool-down, which holds back further automatic failovers: the failover that started it, and when it
+   * The current cool-down, during which a silent master is replaced later: the failover that started it, and when it
    * ends. Null if there is none.
    */
   cooldown: z

@@ -101,8 +101,8 @@ const pulseGroupSchema = z.object({
   degraded: z.boolean(),
   automaticStopped: z.boolean(),
   /**
-   * The end of the cool-down after an automatic failover. No further one starts before then, unless an operator
-   * acknowledges the last.
+   * The end of the cool-down after an automatic failover. Until then a silent master is replaced later, unless an
+   * operator acknowledges that failover.
    */
   coolingDownUntilWallMs: wallMsSchema.nullable(),
   servers: z.array(pulseServerSchema),

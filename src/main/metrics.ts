@@ -285,7 +285,7 @@ type MetricSources = {
 function showRareEvents(measures: MetricsRegistry): void {
   for (const reason of ['masterLost', 'masterRestarted', 'switchover', 'operatorFailover'])
     measures.add('pollux_moves_total', { reason, outcome: 'completed' }, 0);
-  for (const reason of ['masterLost', 'masterBack', 'operator', 'drill'])
+  for (const reason of ['masterLost', 'masterBack', 'operator', 'drill', 'handover'])
     measures.add('pollux_broker_set_elections_total', { reason, outcome: 'elected' }, 0);
   for (const outcome of suspicionOutcomeSchema.options)
     measures.add('pollux_suspicions_total', { outcome }, 0);

@@ -199,6 +199,7 @@ export class Runtime {
       status: () => this.#loop.status(now()),
       evidence: (group) => this.#loop.evidence(group, now()),
       brokerEvidence: (refs) => this.#loop.brokerEvidence(refs, now()),
+      canHandOver: (set) => this.#loop.canHandOver(set, now()),
       nodeHealth: () => this.#loop.nodeHealth(now()),
       serverHealth: () => this.#loop.serverHealth(now()),
       figures: () => this.#loop.figures(now()),

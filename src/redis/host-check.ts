@@ -5,6 +5,7 @@
  */
 import type { HostState, ProbeOutcome } from '../core/detection/evidence.ts';
 import type { ClockPort, TimerPort } from '../core/node/ports.ts';
+import { checkHost } from '../net/outbound/host-check.ts';
 import type { OpenConnection, RedisConnection } from './connections.ts';
 
 const OVERDUE_MS = 50;
@@ -15,10 +16,7 @@ const OVERDUE_IN_DOUBT_MS = 10;
  * probe then gets this much more time.
  */
 const LATE_TIMER_MS = 10;
-/**
- * When each attempt of a check starts. Each is a connection of its own, because a kernel repeats a lost SYN only
- * after a second.
- */
+/** When each attempt of a check starts. */
 const ATTEMPTS_AT_MS = [0, 60, 120] as const;
 const CHECK_MS = 200;
 /**
@@ -149,26 +147,18 @@ export class HostChecks {
   }
 
   #check(probe: Probe, withinMs: number, found: (host: HostState | null) => void): () => void {
-    let isOver = false;
-    let unanswered = 0;
+    let isRunning = true;
     const end = (): void => {
-      if (isOver) return;
-      isOver = true;
-      this.#running -= 1;
-      for (const stop of stops) stop();
-    };
-    const attempted = (host: HostState | null): void => {
-      if (host === 'gone') unanswered += 1;
-      if (isOver || (host === 'gone' && unanswered < ATTEMPTS_AT_MS.length)) return;
-      end();
-      found(host);
+      if (isRunning) this.#running -= 1;
+      isRunning = false;
+      cancel();
     };
     this.#running += 1;
-    const stops = ATTEMPTS_AT_MS.map((atMs) =>
-      this.#ports.timers.after(atMs, () => {
-        void this.#attempt(probe, withinMs - atMs, atMs === ATTEMPTS_AT_MS.at(-1)).then(attempted);
-      }),
-    );
+    const attempt = (atMs: number) => this.#attempt(probe, withinMs - atMs, atMs === ATTEMPTS_AT_MS.at(-1));
+    const cancel = checkHost(this.#ports.timers, ATTEMPTS_AT_MS, attempt, (host) => {
+      end();
+      found(host);
+    });
     return end;
   }
 

@@ -88,6 +88,7 @@ function clientAt(): { readonly oracle: Oracle; readonly nodeApi: () => NodeApi 
       status: () => node().status(),
       evidence: () => [],
       brokerEvidence: () => [],
+      canHandOver: () => false,
       nodeHealth: () => assert.fail('nobody asks'),
       serverHealth: () => [],
       figures: () => assert.fail('nobody asks'),

@@ -9,7 +9,11 @@ import { createHash } from 'node:crypto';
 import type { Alert } from '../../src/core/alerts/board.ts';
 import type { EvidenceRow } from '../../src/core/detection/evidence.ts';
 import type { ReplicationLag } from '../../src/core/detection/write-rates.ts';
-import type { BrokerEvidenceRow, BrokerHeard } from '../../src/core/failover/rocketmq/evidence.ts';
+import type {
+  BrokerEvidenceRow,
+  BrokerHeard,
+  BrokerPulse,
+} from '../../src/core/failover/rocketmq/evidence.ts';
 import type { TierEvent } from '../../src/core/leader/effects.ts';
 import type { BrokerRef } from '../../src/core/leader/messages.ts';
 import type { ClientReply, ClientRequest } from '../../src/core/leader/requests.ts';
@@ -44,7 +48,7 @@ export const TOKEN = 'open-sesame';
 export class FakeNode implements NodeApi {
   readonly store: MutableMetadata;
   readonly submitted: ClientRequest[] = [];
-  readonly heard: BrokerHeard[] = [];
+  readonly heard: (BrokerHeard | BrokerPulse)[] = [];
   readonly listeners = new Set<(event: TierEvent) => void>();
   readonly appliedListeners = new Set<() => void>();
   readonly standings = new Map<GroupKey, MasterStanding>();
@@ -79,6 +83,7 @@ export class FakeNode implements NodeApi {
   evidence = (key: GroupKey) => this.evidenceRows.filter(({ group }) => group === key);
   brokerEvidence = (refs: readonly BrokerRef[]) =>
     this.brokerEvidenceRows.filter(({ ref }) => refs.some(({ address }) => address === ref.address));
+  canHandOver = () => false;
   nodeHealth = () => ({
     self: nodeName('node-a'),
     nodes: [
@@ -134,7 +139,7 @@ export class FakeNode implements NodeApi {
     };
   }
 
-  brokerHeard(heard: BrokerHeard): void {
+  brokerHeard(heard: BrokerHeard | BrokerPulse): void {
     this.heard.push(heard);
   }
 

@@ -71,6 +71,7 @@ function scenery(
     checkBaseLevel: () => ({ ok: true, value: null }),
     evidence: () => [],
     brokerEvidence: () => [],
+    canHandOver: () => false,
     nodeHealth: () => assert.fail('nobody asks'),
     serverHealth: () => [],
     figures: () => assert.fail('nobody asks'),

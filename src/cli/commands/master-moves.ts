@@ -238,7 +238,7 @@ function movePlanText(group: string, { from, to, lagBytes, steps, waitsFor }: Mo
 }
 
 /**
- * `pollux group acknowledge`: confirms a group's last automatic failover. That ends the cool-down, which holds back the
+ * `pollux group acknowledge`: confirms a group's last automatic failover. That ends the cool-down, which can delay the
  * next one.
  */
 export const acknowledge: Complete = (command, register) =>

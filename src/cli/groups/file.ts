@@ -109,7 +109,7 @@ const settingsShape = {
     'The busy timeout: how long a reachable master may be busy or unable to serve before it is suspected. The default is 5000, but a busy master gets `detectionMs` if you have changed that key.',
   ),
   cooldownMs: changeable.cooldownMs.describe(
-    `For this long after an automatic failover, a master that merely stops answering is not replaced. 0 turns the cool-down off. The default is ${GROUP_DEFAULTS.cooldownMs}.`,
+    `For this long after an automatic failover, a master that merely stops answering is replaced only after 5 to 20 s. 0 turns the cool-down off. The default is ${GROUP_DEFAULTS.cooldownMs}.`,
   ),
   usersIn: changeable.usersIn.describe(
     "Which configuration files declare the servers' ACL users. Servers with an `aclfile`, or with `requirepass` alone, do not need this key.",

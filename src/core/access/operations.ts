@@ -90,6 +90,7 @@ export const ROCKETMQ_OPERATIONS = {
   assignQueues: 'discover',
   shareRates: 'discover',
   getReplicationState: 'register',
+  pulse: 'register',
   registerBroker: 'register',
   unregisterBroker: 'register',
   registerTopicInNamesrv: 'register',

@@ -106,9 +106,9 @@ export const ALERTS = {
     severity: 'critical',
     stopsWrites: true,
     subjects: ['group', 'brokerSet'],
-    meaning: 'The master does not answer, but the cool-down after the last failover delays the next one',
-    remedy:
-      'Check for a flapping network. Then wait for the cool-down to end, or run the command in the alert.',
+    meaning:
+      'The master does not answer, but a failover has just happened, so the next one waits for up to 20 s',
+    remedy: 'Check for a flapping network. Wait for the failover, or run the command in the alert.',
     page: 'guides/failures.md',
     code: 'coolingDown',
   },

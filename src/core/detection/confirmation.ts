@@ -144,10 +144,17 @@ export class Confirmations<Subject> {
     if (term === this.#ports.node.leadership.term) this.#note(from, confirmId, testimony, now);
   }
 
-  /** Ends the round if its verdict is clear or it has timed out. Returns null while the round is still open. */
-  conclude(round: ConfirmationRound<Subject>, now: Instant): ConfirmationResult | null {
+  /**
+   * Ends the round if its verdict is clear or it has timed out. Returns null while the round is still open. The server is
+   * dead only once all `vetoing` nodes have reported, and none of them has found it alive.
+   */
+  conclude(
+    round: ConfirmationRound<Subject>,
+    now: Instant,
+    vetoing: readonly NodeName[] = [],
+  ): ConfirmationResult | null {
     const { options } = this.#ports.node;
-    const verdict = verdictOf(round, options.voters, this.#ageMs(round, now));
+    const verdict = verdictOf(round, options.voters, vetoing, this.#ageMs(round, now));
     if (verdict === 'undecided') return null;
     this.close(round);
     const { suspicion } = round;
@@ -208,8 +215,16 @@ const wordsOf = ({ probeResults }: ConfirmationRound<unknown>): ReadonlyMap<Node
   new Map([...probeResults].map(([node, { word }]) => [node, word]));
 
 /** The verdict of a round so far. A round that times out without one counts as `notDead`. */
-function verdictOf(round: ConfirmationRound<unknown>, voters: readonly Voter[], ageMs: number): Verdict {
-  const verdict = judge(wordsOf(round), voters, round.site);
+function verdictOf(
+  round: ConfirmationRound<unknown>,
+  voters: readonly Voter[],
+  vetoing: readonly NodeName[],
+  ageMs: number,
+): Verdict {
+  const words = wordsOf(round);
+  if (vetoing.some((node) => words.get(node)?.verdict === 'alive')) return 'notDead';
+  const ofQuorum = judge(words, voters, round.site);
+  const verdict = ofQuorum === 'dead' && !vetoing.every((node) => words.has(node)) ? 'undecided' : ofQuorum;
   return verdict === 'undecided' && ageMs > ROUND_TIMEOUT_MS ? 'notDead' : verdict;
 }
 

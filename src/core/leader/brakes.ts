@@ -8,6 +8,7 @@
  */
 
 import type { DeathKind } from '../detection/confirmation.ts';
+import { cooldownSilenceOfGroup } from '../detection/cooldown.ts';
 import { unreachable } from '../primitives/assert.ts';
 import { commandFor, commandLine } from '../primitives/command-line.ts';
 import type { ReplicaId } from '../primitives/identifiers.ts';
@@ -74,31 +75,24 @@ export function closedBrake(
   };
 }
 
-/**
- * The reason to hold a failover back during the cool-down after the previous one, or null. The cool-down guards against
- * a flapping network, where a live master looks silent. So it delays a failover only for a silent master. A process
- * that ended, or a whole IDC that is unreachable, is a new fault however soon it follows, and waiting would only
- * prolong the outage.
- *
- * Every failover is proven lossless, with or without a cool-down. Failing over too soon therefore costs a short
- * interruption at worst, while waiting needlessly costs an outage.
- */
+/** The reason to hold a failover back until a master has been silent for as long as the cool-down demands, or null. */
 export function cooldownBrake(
+  state: Pick<MetadataState, 'history'>,
   group: BrokerGroup,
-  run: GroupRun,
   death: { readonly replica: ReplicaId; readonly kind: DeathKind },
+  silentMs: number,
   now: Instant,
 ): Brake | null {
   const { cooldown } = group;
   if (cooldown === null || death.kind !== 'silence') return null;
-  const leftMs = cooldownLeftMs(group, run, now);
+  const leftMs = cooldownSilenceOfGroup(state, group, now.wallMs) - silentMs;
   if (leftMs <= 0) return null;
   return {
     outcome: 'coolingDown',
     message:
-      `Master ${death.replica} is silent, but is not replaced yet, because the group has just failed over ` +
-      `(${commandLine('history show', [cooldown.recordId])}) and nothing shows that the process has ended. The cool-down lasts another ` +
-      `${Math.ceil(leftMs / 1_000)} s. A promotion would be lossless. To fail over at once, run: ${commandFor(group, 'group acknowledge')}`,
+      `Master ${death.replica} is silent, but the group has just failed over (${commandLine('history show', [cooldown.recordId])}). ` +
+      `So the master is replaced only if it stays silent for another ${Math.ceil(leftMs / 1_000)} s. Check the network and the load. ` +
+      `To fail over at once, run: ${commandFor(group, 'group acknowledge')}`,
   };
 }
 

@@ -83,6 +83,10 @@ const brokerRefSchema = z.object({
 });
 export type BrokerRef = Message<typeof brokerRefSchema>;
 
+/** A suspected broker. With `byHost`, a node judges by its pulses and its host, and does not probe it. */
+const suspectedBrokerSchema = brokerRefSchema.extend({ byHost: z.literal(true).optional() });
+export type SuspectedBroker = Message<typeof suspectedBrokerSchema>;
+
 /** A broker's intervals as one node has measured them; null until measured. */
 const brokerPeriodsSchema = z.object({
   heartbeatMs: millisecondsSchema.nullable(),
@@ -98,6 +102,8 @@ const brokerFaultSchema = z.object({ kind: z.string(), detail: z.string() });
 /** What a broker's plug-in says in a heartbeat. The report of a broker without the plug-in is empty. */
 const plugInReportSchema = z.object({
   fault: brokerFaultSchema.optional(),
+  /** The broker has begun an orderly stop. */
+  isStopping: z.literal(true).optional(),
   /** The plug-in names no revision, so it is that of version 0.5.0. */
   isOutdated: z.literal(true).optional(),
   /** The broker's release, if the plug-in is not tested on it and runs because an operator has accepted it. */
@@ -140,6 +146,7 @@ export type BrokerSeen = Message<typeof brokerSeenSchema>;
 /** The requests of the RocketMQ port that one node relays for another. */
 const askSchema: z.ZodType<BrokerAsk> = z.discriminatedUnion('kind', [
   z.object({ kind: z.literal('probe') }),
+  z.object({ kind: z.literal('holdSends'), forMs: millisecondsSchema }),
   z.object({
     kind: z.literal('replicateFrom'),
     masterAddress: anyAddressSchema,
@@ -170,6 +177,7 @@ const answerSchema: z.ZodType<RocketmqProbeAnswer> = z.discriminatedUnion('kind'
     brokerId: z.number().nullable(),
     brokerName: z.string().nullable(),
     fault: brokerFaultSchema.nullish(),
+    isStopping: z.literal(true).optional(),
   }),
   z.object({ kind: z.literal('acknowledged') }),
   z.object({ kind: z.literal('answeredError'), code: z.number(), remark: z.string() }),
@@ -185,7 +193,7 @@ const confirmReplyShape = { ...confirmShape, testimony: probeResultSchema };
 
 const BROKER_SET_MESSAGE_SCHEMAS = [
   /** The leader asks a node to probe this broker now, and to send its verdict. */
-  z.object({ type: z.literal('confirmBroker'), ...confirmShape, broker: brokerRefSchema }),
+  z.object({ type: z.literal('confirmBroker'), ...confirmShape, broker: suspectedBrokerSchema }),
   z.object({ type: z.literal('confirmBrokerReply'), ...confirmReplyShape, broker: brokerRefSchema }),
   /** The leader cannot reach a broker, and asks another node to relay a request. */
   z.object({

@@ -33,6 +33,13 @@ export const isMoveAsk = (ask: BrokerAsk): ask is MoveAsk =>
 export type BrokerAsk =
   /** A new connection, then GET_BROKER_EPOCH_CACHE (1007). Any well-formed answer shows a live process. */
   | { readonly kind: 'probe' }
+  /** Bare TCP connections, for the whole timeout. The answer is `acknowledged` if the host accepts or refuses one. No other node relays it. */
+  | { readonly kind: 'checkHost' }
+  /**
+   * Makes a master with the plug-in hold its clients' writes for this long, or ends that with 0. It is `acknowledged` once the
+   * slaves have confirmed all earlier writes.
+   */
+  | { readonly kind: 'holdSends'; readonly forMs: number }
   /**
    * NOTIFY_BROKER_ROLE_CHANGED (1008) as a request, so that the broker acknowledges it. A broker acts only on an epoch
    * above its own, so one that arrives twice or late changes nothing.
@@ -74,6 +81,8 @@ export type RocketmqProbeAnswer =
       readonly brokerName: string | null;
       /** Null if the broker reports none. Left out if the answer's body is unreadable. */
       readonly fault?: BrokerFault | null | undefined;
+      /** The broker has begun an orderly stop. */
+      readonly isStopping?: true | undefined;
     }
   /** The positive answer to any other request. */
   | { readonly kind: 'acknowledged' }

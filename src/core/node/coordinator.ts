@@ -23,7 +23,7 @@ import { noteBoot, noticeLostGrants, restoreUsersAfterRestart } from '../failove
 import { noticeChanges } from '../failover/redis/settings-watch.ts';
 import { superviseWatched } from '../failover/redis/watch-only/watch-only.ts';
 import type { BrokerSets } from '../failover/rocketmq/broker-sets.ts';
-import type { BrokerHeard } from '../failover/rocketmq/evidence.ts';
+import type { BrokerHeard, BrokerPulse } from '../failover/rocketmq/evidence.ts';
 import { Context, type CoordinatorOptions, type LeadershipView } from '../leader/context.ts';
 import type { ControlDone } from '../leader/control-dispatcher.ts';
 import type { CoordinatorEffect, GroupPace, Requester } from '../leader/effects.ts';
@@ -33,7 +33,7 @@ import type { Replacement } from '../leader/replacement.ts';
 import type { RocketmqProbeAnswer } from '../leader/rocketmq-port.ts';
 import { GroupSweep } from '../leader/rules.ts';
 import { unreachable } from '../primitives/assert.ts';
-import { type GroupKey, type NodeName, term } from '../primitives/identifiers.ts';
+import { type GroupKey, type GroupName, type NodeName, term } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
@@ -200,6 +200,10 @@ export class Coordinator {
 
   brokerEvidence(refs: readonly BrokerRef[], now: Instant): ReturnType<BrokerSets['evidenceRows']> {
     return this.#features.brokerSets.evidenceRows(refs, now);
+  }
+
+  canHandOver(set: GroupName, now: Instant): boolean {
+    return this.#features.brokerSets.canHandOver(set, now);
   }
 
   nodeHealth(now: Instant): NodesView {
@@ -414,7 +418,7 @@ export class Coordinator {
     return this.#context.takeEffects();
   }
 
-  brokerHeard(heard: BrokerHeard, now: Instant): CoordinatorEffect[] {
+  brokerHeard(heard: BrokerHeard | BrokerPulse, now: Instant): CoordinatorEffect[] {
     if (!isBelowBaseLevel(this.#context.state())) this.#features.brokerSets.heard(heard, now);
     return this.#context.takeEffects();
   }

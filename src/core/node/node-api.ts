@@ -5,7 +5,7 @@
 
 import type { Alert } from '../alerts/board.ts';
 import type { EvidenceRow } from '../detection/evidence.ts';
-import type { BrokerEvidenceRow, BrokerHeard } from '../failover/rocketmq/evidence.ts';
+import type { BrokerEvidenceRow, BrokerHeard, BrokerPulse } from '../failover/rocketmq/evidence.ts';
 import type { TierEvent } from '../leader/effects.ts';
 import type { BrokerRef } from '../leader/messages.ts';
 import type { ClientReply, ClientRequest } from '../leader/requests.ts';
@@ -13,6 +13,7 @@ import type { ClientFigures } from '../leader/session-requests.ts';
 import {
   term as asTerm,
   type GroupKey,
+  type GroupName,
   type NodeName,
   type SiteName,
   type Term,
@@ -69,6 +70,8 @@ export type NodeApi = {
   evidence(group: GroupKey): readonly EvidenceRow[];
   /** Each node's last contact with these RocketMQ brokers. */
   brokerEvidence(refs: readonly BrokerRef[]): readonly BrokerEvidenceRow[];
+  /** Whether another broker could take over from this set's master, by the heartbeats that this node knows. */
+  canHandOver(set: GroupName): boolean;
   /** Which nodes are up, as this node sees it. It works without a leader. */
   nodeHealth(): NodesView;
   serverHealth(): readonly ServerHealth[];
@@ -79,7 +82,7 @@ export type NodeApi = {
   /** Figures about the producers and consumers that report to this node while it is the leader. */
   clientFigures?(): ClientFigures;
   /** Reports that a listener has heard from a RocketMQ broker. There is no answer. */
-  brokerHeard(heard: BrokerHeard): void;
+  brokerHeard(heard: BrokerHeard | BrokerPulse): void;
   submit(request: ClientRequest): Promise<ClientReply>;
   subscribe(listener: (event: TierEvent) => void): () => void;
   /** Calls `listener` after each input that applied entries or a snapshot. The returned function unsubscribes it. */

@@ -17,7 +17,7 @@ import type { BrokerRef } from '../leader/messages.ts';
 import type { ClientRequest } from '../leader/requests.ts';
 import type { ClientFigures } from '../leader/session-requests.ts';
 import { assert, unreachable } from '../primitives/assert.ts';
-import { term as asTerm, type GroupKey, type NodeName } from '../primitives/identifiers.ts';
+import { term as asTerm, type GroupKey, type GroupName, type NodeName } from '../primitives/identifiers.ts';
 import type { Instant } from '../primitives/instant.ts';
 import { LIMITS } from '../primitives/limits.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
@@ -355,6 +355,10 @@ export class NodeLoop {
 
   brokerEvidence(refs: readonly BrokerRef[], now: Instant): ReturnType<Coordinator['brokerEvidence']> {
     return this.#coordinator.brokerEvidence(refs, now);
+  }
+
+  canHandOver(set: GroupName, now: Instant): boolean {
+    return this.#coordinator.canHandOver(set, now);
   }
 
   nodeHealth(now: Instant): ReturnType<Coordinator['nodeHealth']> {

@@ -4,7 +4,7 @@
  */
 
 import type { Observation, ReplicaRef } from '../detection/evidence.ts';
-import type { BrokerHeard } from '../failover/rocketmq/evidence.ts';
+import type { BrokerHeard, BrokerPulse } from '../failover/rocketmq/evidence.ts';
 import type { CoordinatorOptions } from '../leader/context.ts';
 import type { CoordinatorEffect, GroupPace, WatchTarget } from '../leader/effects.ts';
 import type { CoordinatorMessage } from '../leader/messages.ts';
@@ -141,7 +141,7 @@ export type NodeInput =
       readonly orders: Result<HeartbeatOrders>;
     }
   /** A listener of this node has heard from a RocketMQ broker. */
-  | { readonly kind: 'broker'; readonly heard: BrokerHeard }
+  | { readonly kind: 'broker'; readonly heard: BrokerHeard | BrokerPulse }
   | { readonly kind: 'brokerAnswered'; readonly askId: number; readonly answer: RocketmqProbeAnswer }
   /** This process was stalled, or its clocks jumped, for this long. It must not suspect any server for that silence. */
   | { readonly kind: 'stalled'; readonly stalledMs: number }

@@ -2,7 +2,7 @@
  * Decides whether a node is at rest, which it is unless it was recently given work that ticks drive. A node at rest ticks a
  * fifth as often, so routine traffic must not count as such work.
  */
-import type { BrokerHeard } from '../failover/rocketmq/evidence.ts';
+import type { BrokerHeard, BrokerPulse } from '../failover/rocketmq/evidence.ts';
 import type { ClientRequest } from '../leader/requests.ts';
 import type { Command } from '../state/command.ts';
 import type { MetadataState } from '../state/state.ts';
@@ -39,8 +39,10 @@ function isRoutineMessage(sent: PeerMessage): boolean {
   return sent.kind !== 'raft' || sent.message.type === 'append' || sent.message.type === 'appendReply';
 }
 
-const isRoutineContact = ({ what, address }: BrokerHeard, { registrations }: MetadataState): boolean =>
-  what === 'registered' && (registrations.get(address)?.timeoutMs ?? 0) >= LONG_TIMEOUT_MS;
+const isRoutineContact = (
+  { what, address }: BrokerHeard | BrokerPulse,
+  { registrations }: MetadataState,
+): boolean => what === 'registered' && (registrations.get(address)?.timeoutMs ?? 0) >= LONG_TIMEOUT_MS;
 
 function isRoutineInput(input: NodeInput, state: MetadataState): boolean {
   switch (input.kind) {

@@ -4,8 +4,9 @@
  */
 export type BrokerFault = { readonly kind: string; readonly detail: string };
 
-/** A slave with this fault has stopped replicating. A master with it has failed to write, and confirms nothing until it restarts. */
+/** A slave with this fault has stopped replicating, and a master with it confirms no further message. */
 export const DISK_FULL = 'diskFull';
+export const LOG_DAMAGED = 'logDamaged';
 
 export const faultText = ({ kind, detail }: BrokerFault): string =>
   detail === '' ? kind : `${kind} (${detail})`;

@@ -495,6 +495,9 @@ export const GROUP_DEFAULTS = {
   cooldownMs: 60_000,
 } as const;
 
+/** The default detection time of a RocketMQ broker set. */
+export const BROKER_SET_DETECTION_MS = 3_000;
+
 /** The default options of a rotation, which evacuates each IDC in turn. */
 export const ROTATION_DEFAULTS = {
   holdMs: 60_000,

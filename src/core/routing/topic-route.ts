@@ -11,7 +11,7 @@ import { unreachable } from '../primitives/assert.ts';
 import type { ClusterName, GroupName, SiteName } from '../primitives/identifiers.ts';
 import { accepted, type Result, refused } from '../primitives/refusal.ts';
 import { writeRefusalOf } from '../state/rocketmq/acknowledgements.ts';
-import { isBeingMoved } from '../state/rocketmq/broker-set-queries.ts';
+import { allHandOver, isBeingMoved } from '../state/rocketmq/broker-set-queries.ts';
 import {
   type NamedSet,
   PERMISSION_BITS,
@@ -119,10 +119,10 @@ function lacksSlaves({ brokerSets }: MetadataState, { set }: Place): boolean {
   return controlled !== undefined && (writeRefusalOf(controlled) !== null || controlled.isBlocked === true);
 }
 
-/** Whether a drill is moving the set's master. */
+/** Whether a drill is moving the set's master, and the move would fail sends. */
 function isMoving(state: MetadataState, { set }: Place): boolean {
   const controlled = state.brokerSets.get(set.name);
-  return controlled !== undefined && isBeingMoved(state, controlled);
+  return controlled !== undefined && isBeingMoved(state, controlled) && !allHandOver(controlled);
 }
 
 const withoutWrites = ({ set, queues }: Place): Place => ({

@@ -1,8 +1,12 @@
 /**
- * Moves the masters of RocketMQ's broker sets in a drill, which has one row for each set. While a row is `moving`,
- * routes send producers to the topic's other sets. The move waits until producers have fetched these routes, and then
- * holds one planned election. The new master begins alone in its sync state set, so the row stays `moving` until the
- * other brokers have joined it. The drill's `parallel` thus also limits how many sets are without a second copy.
+ * Moves the masters of RocketMQ's broker sets in a drill, which has one row for each set and holds one planned election for it.
+ *
+ * If all brokers of the set hand over, the election comes first, and the row then waits until clients have fetched their routes.
+ * Until then they need the old master. For any other set, routes send producers to the topic's other sets while the row is
+ * `moving`, and the election waits until producers have fetched these routes.
+ *
+ * The new master begins alone in its sync state set, so the row stays `moving` until the other brokers have joined it. The
+ * drill's `parallel` thus also limits how many sets are without a second copy.
  */
 
 import { authorOf } from '../leader/brakes.ts';
@@ -18,7 +22,7 @@ import { TAKES_WRITES } from '../primitives/stored-details.ts';
 import type { Command } from '../state/command.ts';
 import { widestStop } from '../state/queries.ts';
 import { writeRefusalOf } from '../state/rocketmq/acknowledgements.ts';
-import { masterBrokerOf } from '../state/rocketmq/broker-set-queries.ts';
+import { allHandOver, masterBrokerOf } from '../state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerSet } from '../state/rocketmq/broker-set-state.ts';
 import { predictWrites, withElected } from '../state/rocketmq/predictions.ts';
 import { formerMasterOf, movableSet, standingOfSet } from '../state/site-moves/drill-queries.ts';
@@ -196,9 +200,11 @@ export class SetMoves {
     const state = this.#context.state();
     const closed = [...state.drillMoves.values()]
       .filter((row) => row.isBrokerSet && (row.state === 'moving' || this.#rows.isNoted(row, now)))
-      .map(({ group }) => movableSet(state, group)?.name);
+      .flatMap(({ group }) => movableSet(state, group) ?? [])
+      .flatMap((moving) => (allHandOver(moving) ? [] : moving.name));
     return (
       closed.length > 0 &&
+      !allHandOver(set) &&
       hasTopicElsewhere(state, set.name, (others) => others.every((name) => closed.includes(name)))
     );
   }
@@ -206,12 +212,16 @@ export class SetMoves {
   #drainedAtMs({ attempts }: DrillMove, set: BrokerSet, now: Instant): number {
     const known = this.#drains.get(set.key);
     if (known?.attempt === attempts) return known.untilMs;
-    const state = this.#context.state();
-    const { clientPollMs = 0 } = this.#context.options;
-    const waits = clientPollMs > 0 && hasTopicElsewhere(state, set.name);
-    const untilMs = now.monotonicMs + (waits ? clientPollMs + LIMITS.rocketmqPollSlackMs : 0);
+    const waits = !allHandOver(set) && hasTopicElsewhere(this.#context.state(), set.name);
+    const untilMs = now.monotonicMs + (waits ? this.#routesFetchedMs() : 0);
     this.#drains.set(set.key, { attempt: attempts, untilMs });
     return untilMs;
+  }
+
+  /** The time within which every client has fetched its routes. */
+  #routesFetchedMs(): number {
+    const { clientPollMs = 0 } = this.#context.options;
+    return clientPollMs > 0 ? clientPollMs + LIMITS.rocketmqPollSlackMs : 0;
   }
 
   #arrived(drill: Drill, move: DrillMove, set: BrokerSet, now: Instant): void {
@@ -224,6 +234,11 @@ export class SetMoves {
     // A set that was already at its destination before its move began is not waited for.
     if (late !== null && move.state === 'moving' && now.monotonicMs - progress.arrivedMs <= SETTLE_MS) {
       this.#rows.tell(drill, move, detail, now);
+      return;
+    }
+    const isForwarding = allHandOver(set) && move.state === 'moving' && drill.abort === null;
+    if (isForwarding && now.monotonicMs - progress.arrivedMs < this.#routesFetchedMs()) {
+      this.#rows.tell(drill, move, `${detail}; waits until clients have fetched their routes`, now);
       return;
     }
     const refusal =

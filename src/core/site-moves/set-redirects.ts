@@ -1,6 +1,7 @@
 /** Where the producers of a broker set can write while a drill moves its master. */
 import type { GroupName } from '../primitives/identifiers.ts';
 import { type Steps, VALUE_WORK_BYTES } from '../primitives/steps.ts';
+import { allHandOver } from '../state/rocketmq/broker-set-queries.ts';
 import { placeOf } from '../state/rocketmq/topic-places.ts';
 import { isSystemTopic, mayRedirect, ruleOfTopic, writableSetsOf } from '../state/rocketmq/topic-queries.ts';
 import type { MetadataState } from '../state/state.ts';
@@ -33,6 +34,8 @@ export function* interruptedTopics(state: MetadataState): Steps<ReadonlyMap<Grou
     const sets = writableSetsOf(state, places);
     if (sets.length > 1 && mayRedirect(state, topic) && ruleOfTopic(state, topic) !== 'strict') continue;
     for (const name of sets) {
+      const controlled = state.brokerSets.get(name);
+      if (controlled !== undefined && allHandOver(controlled)) continue;
       const topics = bySet.get(name) ?? { named: [], count: 0 };
       bySet.set(name, topics);
       topics.count += 1;

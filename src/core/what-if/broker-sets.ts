@@ -5,12 +5,14 @@
  */
 
 import type { DeathKind } from '../detection/confirmation.ts';
+import { cooldownSilenceOfSet } from '../detection/cooldown.ts';
+import { HOST_GONE_AFTER_MS } from '../detection/pulse-watch.ts';
 import { type AskedBroker, chooseMaster } from '../failover/rocketmq/choose-master.ts';
 import { DEFAULT_HEARTBEAT_MS, DEFAULT_ROLE_POLL_MS, detectionTimeMs } from '../failover/rocketmq/periods.ts';
-import { closedIdcs, cooldownLeftMs } from '../failover/rocketmq/records.ts';
+import { closedIdcs } from '../failover/rocketmq/records.ts';
 import { authorOf, lifting } from '../leader/brakes.ts';
 import { type CommandOptions, commandLine } from '../primitives/command-line.ts';
-import { allHavePlugIn, stopOfBrokerSet } from '../state/rocketmq/broker-set-queries.ts';
+import { allHavePlugIn, hurriesWhenGone, stopOfBrokerSet } from '../state/rocketmq/broker-set-queries.ts';
 import type { BrokerSet, Broker as StoredBroker } from '../state/rocketmq/broker-set-state.ts';
 import { LOSS_RISKS, predictWrites, withElected } from '../state/rocketmq/predictions.ts';
 import { findingsText, lockoutGapIn, unreadinessOf } from '../state/rocketmq/readiness.ts';
@@ -42,7 +44,7 @@ const ESTIMATES_MS = {
   /** The time from the confirmed death until a slave has joined the new master, so that the master takes messages. */
   election: 5_000,
   /** The same with the plug-in, which waits for no registration. */
-  electionWithPlugIn: 2_000,
+  electionWithPlugIn: 500,
   /** The time that a master with the plug-in needs to drop a slave whose process has ended. */
   closedSlaveDropped: 500,
   /** How often the plug-in asks the nodes for the committed sync state set. */
@@ -79,7 +81,12 @@ export function forecastBrokerSet(after: Aftermath, view: BrokerSetView, leader:
   const scene = { ...view, after, master, slaves, leader };
   const { server, fate } = master;
   if (fate === 'diskFull') {
-    const detail = `${server.id} refuses messages and still sends heartbeats, so no election starts. Free its disk, or elect another master.`;
+    const handedOver = master.handsOver && leader !== null ? replace(scene, leader, 'processEnded') : null;
+    if (handedOver?.nextMaster != null && handedOver.loss.kind === NO_LOSS.kind) return handedOver;
+    const why = master.handsOver
+      ? 'no other broker can take over'
+      : 'without the current plug-in no election starts';
+    const detail = `${server.id} refuses messages, and ${why}. Free its disk, or elect another master.`;
     return outlook('blocked', 'diskFull', detail, {
       nextMaster: server,
       command: electing(set, { to: 'ID' }),
@@ -178,19 +185,13 @@ function withoutSuccessor({ set, master }: Scene, left: readonly Broker[]): Outl
   });
 }
 
-/**
- * The remaining cool-down before the next election. Only the leader knows which past elections were caused by a silent
- * master, so the forecast assumes that all were.
- */
-function coolingMs({ after: { present }, set }: Scene, death: DeathKind): number {
-  if (death !== 'silence') return 0;
-  const silentElectionsMs = present.brokerSetHistory
-    .filter(({ name, reason, to }) => name === set.name && reason === 'masterLost' && to !== null)
-    .map(({ wallMs }) => wallMs);
-  return cooldownLeftMs({ silentElectionsMs }, death, {
-    monotonicMs: present.wallMs,
-    wallMs: present.wallMs,
-  });
+/** How long it takes until the master is suspected, unless a cool-down prolongs that. */
+function detectedMs({ set, master, isUnaskable }: Scene, isCooling: boolean): number {
+  if (master.fate === 'diskFull') return DEFAULT_HEARTBEAT_MS;
+  const hasEnded = master.fate === 'lost' || master.fate === 'down';
+  if (hasEnded && !isUnaskable) return 0;
+  const isHurried = hurriesWhenGone(set) && master.fate === 'siteLost' && !isUnaskable && !isCooling;
+  return isHurried ? HOST_GONE_AFTER_MS : detectionTimeMs(set.detectionMs, master.server.periods ?? null);
 }
 
 /**
@@ -252,17 +253,16 @@ function withLockout({ server }: Broker, elected: Outlook): Outlook {
 
 /** The outlook if `next` is elected, and the other brokers of `left` follow it. */
 function elect(scene: Scene, next: Broker, left: readonly Broker[], death: DeathKind): Outlook {
-  const { after, set, master } = scene;
+  const { after, set } = scene;
   const isUnclean = !set.syncStateSet.includes(next.id);
   const members = left
     .filter(({ site, server }) => server.objection === undefined && !after.isCut(site, next.site))
     .map(({ id }) => id);
-  const isRefused = (master.fate === 'lost' || master.fate === 'down') && !scene.isUnaskable;
-  const detectionMs = isRefused ? 0 : detectionTimeMs(set.detectionMs, master.server.periods ?? null);
-  const waitsMs = coolingMs(scene, death);
+  const waitsMs = death === 'silence' ? cooldownSilenceOfSet(after.present, set, after.present.wallMs) : 0;
+  const detectionMs = detectedMs(scene, waitsMs > 0);
   const isCooling = waitsMs > detectionMs;
   const when = isCooling
-    ? ' If a silent master also caused its last two elections, this one waits for their one-minute cool-down.'
+    ? ` The set has just failed over, so its master has to be silent for ${waitsMs / 1_000} s.`
     : '';
   const who = isUnclean
     ? 'No member of its sync state set is left, and unclean election is on: another broker is elected.'

@@ -5,12 +5,12 @@
  */
 
 import type { DeathKind } from '../detection/confirmation.ts';
+import { cooldownSilenceOfGroup } from '../detection/cooldown.ts';
 import { CONFIRMATION_PROBE_MS, type ServerReport } from '../detection/evidence.ts';
 import { isReceiving, receiptWindowMs } from '../detection/suspicion.ts';
 import { removeAfterMs } from '../failover/redis/detection/dead-slave.ts';
 import { CLOSE_BYTES, moveTarget } from '../failover/redis/planned-move.ts';
-import { authorOf, cooldownLeftMs, lifting } from '../leader/brakes.ts';
-import { newGroupRun } from '../leader/group-run.ts';
+import { authorOf, lifting } from '../leader/brakes.ts';
 import { isHostName } from '../primitives/address.ts';
 import { must } from '../primitives/assert.ts';
 import { commandFor } from '../primitives/command-line.ts';
@@ -181,9 +181,8 @@ function replace(scene: Scene, leader: NodeView, fate: ServerFate, death: DeathK
   // A new leader has already watched the group as a follower, so it only needs the other nodes to confirm the death.
   const electedMs = after.keepsLeader ? 0 : after.leaderlessMs + CONFIRMATION_PROBE_MS;
   const confirmedMs = Math.max(detectionMs(scene, fate), electedMs);
-  const now = { monotonicMs: 0, wallMs: after.present.wallMs };
-  const isCooling = group.cooldown !== null && death === 'silence';
-  const coolingMs = isCooling ? cooldownLeftMs(group, newGroupRun(0), now) : 0;
+  const coolingMs =
+    death === 'silence' ? cooldownSilenceOfGroup(after.present, group, after.present.wallMs) : 0;
   const chosen = choose(scene, leader, Math.max(confirmedMs, coolingMs) + ESTIMATES_MS.promotion);
   const stop = isAutomaticStopped(after.present, group);
   if (stop !== null) {
@@ -193,7 +192,7 @@ function replace(scene: Scene, leader: NodeView, fate: ServerFate, death: DeathK
       : { ...held, detail: `${held.detail} Resuming automation is not enough. ${chosen.detail}` };
   }
   if (coolingMs <= confirmedMs || chosen.outcome !== 'failsOver') return chosen;
-  const detail = `The group has just failed over, so a silent master is replaced only after the cool-down. ${chosen.detail}`;
+  const detail = `The group has just failed over, so its master has to be silent for ${coolingMs / 1_000} s. ${chosen.detail}`;
   return { ...chosen, cause: 'coolingDown', detail, command: commandFor(group, 'group acknowledge') };
 }
 

@@ -20,7 +20,7 @@ export type NodeView = {
 
 /** An immutable copy of the nodes' state, so that a forecast may run over several turns of the event loop. */
 export type Present = Timing &
-  Pick<MetadataState, 'stops' | 'sites' | 'brokerSetHistory'> & {
+  Pick<MetadataState, 'stops' | 'sites' | 'history' | 'brokerSetHistory'> & {
     /** IDCs that are evacuated, or are being evacuated. */
     readonly avoided: ReadonlySet<SiteName>;
     readonly nodes: readonly NodeView[];
@@ -40,7 +40,7 @@ type NodesSeen = {
  * A learner is left out, because it counts for no majority.
  */
 export const presentOf = (
-  state: Pick<MetadataState, 'stops' | 'sites' | 'idcStates' | 'brokerSetHistory'>,
+  state: Pick<MetadataState, 'stops' | 'sites' | 'idcStates' | 'history' | 'brokerSetHistory'>,
   { nodes }: NodesSeen,
   leader: NodeName | null,
   { electionTimeoutMs, probeIntervalMs }: Timing,
@@ -50,6 +50,7 @@ export const presentOf = (
   probeIntervalMs,
   stops: state.stops,
   sites: state.sites,
+  history: state.history,
   brokerSetHistory: state.brokerSetHistory,
   avoided: new Set(state.idcStates.keys()),
   nodes: nodes.flatMap(({ node, site, state, unheard, isLearner }) =>

@@ -14,7 +14,7 @@ import type { ClusterName, GroupKey, GroupName, NodeName } from '../../core/prim
 import type { Result } from '../../core/primitives/refusal.ts';
 import type { Application } from '../../core/state/applications/application.ts';
 import type { ServiceHost } from '../../core/state/applications/service.ts';
-import type { Registration } from '../../core/state/rocketmq/broker-set-state.ts';
+import type { Broker, BrokerSet, Registration } from '../../core/state/rocketmq/broker-set-state.ts';
 import type { Holder, QueueChangeView, TopicView } from '../../core/state/topic-view.ts';
 import type { HostCalls } from '../brokers/host.ts';
 import type { Sampled } from '../brokers/port.ts';
@@ -58,7 +58,11 @@ export type WatchedSet = SetPlace &
     readonly brokerIds: readonly number[];
   };
 
-export type ControlledBroker = { readonly cluster: string; readonly address: string };
+export type ControlledBroker = Pick<BrokerSet, 'cluster' | 'name'> &
+  Pick<Broker, 'id' | 'address' | 'hasPlugIn' | 'checksSuspendedUntilWallMs'> & {
+    /** The broker is the master, or has not yet registered as a slave after its replacement. */
+    readonly actsAsMaster: boolean;
+  };
 
 export type AlertContext = {
   readonly declarations: readonly Declaration[];
@@ -89,11 +93,9 @@ export type NodeCalls = Omit<HostCalls, 'setTask'> &
     raisedIds(names: readonly AlertName[]): ReadonlySet<string>;
     /** The broker sets that have a master. */
     watchedSets(): readonly WatchedSet[];
-    /**
-     * Returns the brokers of the sets whose masters the tier elects. The list is empty while the tier may not suspend
-     * transaction checks.
-     */
-    controlledBrokers(): readonly ControlledBroker[];
+    /** The broker at this address, if the tier elects the master of its set. */
+    controlledBroker(address: string): ControlledBroker | null;
+    brokersWithSuspendedChecks(): readonly ControlledBroker[];
     /** The sets of several brokers whose masters the tier elects. The list is empty while the tier cannot record their gaps. */
     setsToCompare(): readonly SetToCompare[];
     registeredBrokers(): readonly Pick<Registration, 'cluster' | 'name' | 'address'>[];

@@ -1,7 +1,7 @@
 /** The warnings that the plans of evacuations, returns and rotations share. */
 import type { DrillPlanRow } from '../../core/leader/requests.ts';
 import { counted } from '../../core/primitives/figure-text.ts';
-import { stepsDownSafely } from '../../core/state/rocketmq/broker-set-queries.ts';
+import { allHandOver, stepsDownSafely } from '../../core/state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerSet } from '../../core/state/rocketmq/broker-set-state.ts';
 import { needsOldMaster } from '../../core/state/rocketmq/open-transactions.ts';
 import { brokersAtRisk } from '../../core/state/rocketmq/predictions.ts';
@@ -47,7 +47,7 @@ export const setMovesOf = (state: MetadataState, rows: readonly DrillPlanRow[]):
 export function brokerSetWarnings(state: MetadataState, moves: readonly SetMove[]): string[] {
   const setsWhere = (isConcerned: (set: BrokerSet, successor?: Broker) => boolean) =>
     moves.filter(({ set, to }) => isConcerned(set, to)).map(({ set }) => ({ group: set.key }));
-  const all = setsWhere(() => true);
+  const refusing = setsWhere((set) => !allHandOver(set));
   const prevention =
     "pollux prevents that by raising the master's transactionTimeOut during the move, unless the transaction sets CHECK_IMMUNITY_TIME_IN_SECONDS or the broker refuses the change";
   return [
@@ -60,11 +60,11 @@ export function brokerSetWarnings(state: MetadataState, moves: readonly SetMove[
       'RocketMQ moves without loss only with allAckInSyncStateSet=true, and pollux has not read that setting from all brokers of',
     ),
     ...warningOf(
-      all,
-      'A moving set refuses sends for some seconds. Synchronous and transactional sends are retried on another set, if their topic has one. Asynchronous and ordered sends are not retried and fail, and one-way sends vanish without an error. This concerns producers that still send to',
+      refusing,
+      'Without the current plug-in on every broker, a moving set refuses sends for some seconds. Synchronous and transactional sends are retried on another set, if their topic has one. Asynchronous and ordered sends are not retried and fail, and one-way sends vanish without an error. This concerns producers that still send to',
     ),
     ...warningOf(
-      all,
+      setsWhere(() => true),
       "Delayed messages and retries that fell due shortly before a move can be delivered twice, because a slave copies its master's progress with them only about every 10 s. This concerns the consumers of",
     ),
     ...warningOf(
@@ -72,7 +72,9 @@ export function brokerSetWarnings(state: MetadataState, moves: readonly SetMove[
       `An open transaction can keep an old master busy for 60 s. ${prevention}. These sets would take no writes for that time, because their new master needs the old one as its slave`,
     ),
     ...warningOf(
-      setsWhere(({ brokers }) => [...brokers.values()].some((broker) => !stepsDownSafely(state, broker))),
+      setsWhere(({ brokers }) =>
+        [...brokers.values()].some((broker) => !broker.handsOver && !stepsDownSafely(state, broker)),
+      ),
       'A master newer than 5.3.3 is closed for sends before it moves, which makes it rewrite its configuration file. Edits that it has not loaded are lost. This may affect',
     ),
   ];

@@ -20,7 +20,7 @@ import type { ClockPort } from '../../core/node/ports.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { AddressFilter } from '../../net/inbound/address-ranges.ts';
 import { ConnectionBudget } from '../../net/inbound/budget.ts';
-import { REQUEST, RESPONSE } from '../wire/codes.ts';
+import { ADMIN_REQUEST, REQUEST, RESPONSE } from '../wire/codes.ts';
 import {
   endText,
   IDLE_MS,
@@ -28,12 +28,13 @@ import {
   type RequestContent,
   type RequestOutcome,
 } from '../wire/connection.ts';
-import { decodeBrokerEpochCache, encodeSyncStateSet, faultIn } from '../wire/messages/broker.ts';
+import { decodeBrokerEpochCache, encodeSyncStateSet, faultIn, isStopping } from '../wire/messages/broker.ts';
 import { fieldsOf, type RemotingCommand } from '../wire/remoting-command.ts';
 import { AccessRefusals } from './access-refusals.ts';
 import { accountAdvice, type BrokerAccess, closedAdvice, signed, tlsAdvice } from './broker-access.ts';
 import { type DialAddress, dial, endpointOf } from './dial.ts';
 import { DialBackoff } from './dial-backoff.ts';
+import { checkBrokerHost } from './host-check.ts';
 
 /** `DialGuard.mostRequests` bounds the requests to all brokers together. */
 export const ROCKETMQ_LIMITS = {
@@ -64,10 +65,12 @@ const NOTHING_SAID = {
 } as const;
 
 /** The requests that this client makes. */
-type SingleAsk = Exclude<BrokerAsk, MoveAsk>;
+type SingleAsk = Exclude<BrokerAsk, MoveAsk | { kind: 'checkHost' }>;
 
 function requestOf(ask: SingleAsk): RequestContent {
   if (ask.kind === 'probe') return { code: REQUEST.getBrokerEpochCache };
+  if (ask.kind === 'holdSends')
+    return { code: ADMIN_REQUEST.updateBrokerConfig, fields: fieldsOf({ polluxHoldSendsMs: ask.forMs }) };
   if (ask.kind === 'replicateFrom') {
     // A broker with `syncMasterFlushOffsetWhenStartup` fails without a flush offset, and 0 leaves its own unchanged.
     const fields = { masterAddress: ask.masterAddress, masterHaAddress: ask.haAddress, masterFlushOffset: 0 };
@@ -114,6 +117,7 @@ function answerOf(ask: BrokerAsk, answer: RemotingCommand, answerMs: number): Ro
     brokerId,
     brokerName,
     fault: faultIn(answer.fields),
+    ...(isStopping(answer.fields) && { isStopping: true }),
   };
 }
 
@@ -200,20 +204,41 @@ export class BrokerClient implements RocketmqPort {
     if (end === null) return this.#withhold(address, 'neverAnswered');
     this.#outTogether += 1;
     this.#out.set(address, out + 1);
+    const answer = await (ask.kind === 'checkHost'
+      ? this.#checkHost(endpoint, timeoutMs)
+      : this.#request(address, endpoint, ask, timeoutMs));
+    end();
+    this.#outTogether -= 1;
+    const left = (this.#out.get(address) ?? 1) - 1;
+    if (left === 0) this.#out.delete(address);
+    else this.#out.set(address, left);
+    return answer;
+  }
+
+  async #checkHost(endpoint: DialAddress, withinMs: number): Promise<RocketmqProbeAnswer> {
+    const startedMs = this.#nowMs();
+    const host = await checkBrokerHost(endpoint, withinMs, this.#guard.mayDial, (socket) =>
+      this.#keep(socket),
+    );
+    if (host === null || this.#isClosed) return NEVER_SENT;
+    return host === 'there' ? { kind: 'acknowledged' } : this.#silence(startedMs);
+  }
+
+  async #request(
+    address: string,
+    endpoint: DialAddress,
+    ask: SingleAsk,
+    timeoutMs: number,
+  ): Promise<RocketmqProbeAnswer> {
     const access = this.#accessOf(address);
     const attempt: Attempt = { ask, access, startedMs: this.#nowMs(), timeoutMs, advice: null };
     const outcome = await this.#askOnNewConnection(endpoint, attempt);
-    end();
     // A rejected certificate is no evidence that a broker is dead, nor that what listens there is a broker.
     const answer = attempt.advice !== null && !hasAnswered(outcome) ? NEVER_SENT : outcome;
     const isClosedWithoutWord = answer.kind === 'disconnected' && answer !== NO_FRAME;
     const advice = isClosedWithoutWord ? closedAdvice(access) : attempt.advice;
     this.#refusals.note(address, ask.kind, answer, advice, this.#nowMs());
     if (hasAnswered(answer)) this.#backoff.answered(address);
-    this.#outTogether -= 1;
-    const left = (this.#out.get(address) ?? 1) - 1;
-    if (left === 0) this.#out.delete(address);
-    else this.#out.set(address, left);
     return answer;
   }
 

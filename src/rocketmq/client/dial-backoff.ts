@@ -21,6 +21,8 @@ type Kind = Exclude<BrokerAsk, MoveAsk>['kind'];
  */
 export const UNANSWERED_LIMITS = {
   probe: { atOnce: 3, burst: 12, refillMs: { first: 500, longest: 2_000 } },
+  checkHost: { atOnce: 1, burst: 12, refillMs: { first: 500, longest: 2_000 } },
+  holdSends: { atOnce: 1, burst: 4, refillMs: { first: 2_000, longest: 60_000 } },
   changeRole: { atOnce: 1, burst: 4, refillMs: { first: 2_000, longest: 60_000 } },
   replicateFrom: { atOnce: 1, burst: 4, refillMs: { first: 2_000, longest: 60_000 } },
   changeActingMaster: { atOnce: 1, burst: 4, refillMs: { first: 2_000, longest: 60_000 } },

@@ -49,7 +49,7 @@ import {
   getReplicaInfo,
   getSyncStateData,
 } from './commands/controller.ts';
-import { getReplicationState } from './commands/plug-in.ts';
+import { getReplicationState, pulse } from './commands/plug-in.ts';
 import { shareRates } from './commands/rates.ts';
 import { queryDataVersion, registerBroker, unregisterBroker } from './commands/registration.ts';
 import {
@@ -93,6 +93,7 @@ export const COMMANDS: ReadonlyMap<number, ListenerCommand> = new Map(
     getSyncStateData,
     getSystemTopics,
     getTopicsByCluster,
+    pulse,
     putKeyValue,
     queryDataVersion,
     registerBroker,

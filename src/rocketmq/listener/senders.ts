@@ -54,6 +54,7 @@ const READERS: ReadonlyMap<number, Reader> = new Map([
   [REQUEST.controllerElectMaster, byId('brokerId', noLinks, 'single')],
   [REQUEST.controllerAlterSyncStateSet, byId('masterBrokerId', controllerLinksOf, 'single')],
   [REQUEST.getReplicationState, byId('brokerId', () => ['plugIn'], 'periodic')],
+  [REQUEST.pulse, byId('brokerId', () => ['plugIn'], 'single')],
   [REQUEST.shareRates, ofRateHook],
 ]);
 

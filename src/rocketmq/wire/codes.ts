@@ -48,6 +48,7 @@ export const REQUEST = {
   assignQueues: 29_001,
   shareRates: 29_002,
   getReplicationState: 29_003,
+  pulse: 29_004,
 } as const;
 
 /** Requests of the governance worker to brokers. */

@@ -47,7 +47,7 @@ function failedOver(cooldownMs = COOLDOWN_MS): GroupTier {
   return tier;
 }
 
-test('a group that has just failed over is left alone when its master falls silent, until the time is over', () => {
+test('in a group that has just failed over, a silent master is replaced after 5 s, and the next one after 10 s', () => {
   const tier = failedOver();
   const sinceMs = tier.tier.now.monotonicMs;
   tier.servers.of(master(tier)).state = 'hung';
@@ -57,13 +57,20 @@ test('a group that has just failed over is left alone when its master falls sile
     /pollux history show \S+.*pollux group acknowledge orders --cluster main/,
   );
   assert.deepEqual(tier.notes.at(-1)?.outcome, 'coolingDown');
-  tier.tier.run(10_000);
-  assert.equal(tier.phase(), 'active 2');
-  tier.until(() => tier.phase() === 'active 3', 'the next epoch', COOLDOWN_MS);
-  assert.ok(tier.tier.now.monotonicMs - sinceMs > COOLDOWN_MS - 5_000);
+  tier.until(() => tier.phase() === 'active 3', 'the next epoch', 5_500);
+  assert.ok(tier.tier.now.monotonicMs - sinceMs > 4_800);
   tier.tier.run(500);
   assert.ok(!tier.alerts.includes('coolingDown'));
   assert.equal(tier.notes.at(-1)?.outcome, 'carriedOut');
+  for (const id of [M, A2, B1]) tier.servers.of(id).state = 'up';
+  tier.settled(
+    3,
+    [M, A2, B1].filter((id) => id !== master(tier)),
+  );
+  tier.servers.of(master(tier)).state = 'hung';
+  tier.tier.run(9_500);
+  assert.equal(tier.phase(), 'active 3');
+  tier.until(() => tier.phase() === 'active 4', 'the next epoch', 2_500);
 });
 
 test('an acknowledgement ends the cool-down at once', () => {
@@ -71,7 +78,7 @@ test('an acknowledgement ends the cool-down at once', () => {
   tier.servers.of(master(tier)).state = 'hung';
   tier.until(() => tier.alerts.includes('coolingDown'), 'alert', 4_000);
   assert.equal(acknowledge(tier).ok, true);
-  tier.until(() => tier.phase() === 'active 3', 'the next epoch', 4_000);
+  tier.until(() => tier.phase() === 'active 3', 'the next epoch', 2_000);
 });
 
 test('without a cool-down the next failover follows at once', () => {
@@ -97,7 +104,7 @@ test('a cool-down that is shortened while it runs is over earlier', () => {
     wallMs: 0,
   } as const;
   assert.equal(tier.ask({ type: 'propose', command }).ok, true);
-  tier.until(() => tier.phase() === 'active 3', 'the next epoch', 4_000);
+  tier.until(() => tier.phase() === 'active 3', 'the next epoch', 2_000);
 });
 
 for (const [how, strike] of [

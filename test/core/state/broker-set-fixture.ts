@@ -201,6 +201,13 @@ export const everyBrokerSetCommand: {
     type: 'brokerSet.noteFloors',
     floors: [{ name: BROKER_A, floor: { masterEpoch: 1, offset: 7n, logEpoch: 1 } }],
   },
+  'brokerSet.noteChecks': {
+    type: 'brokerSet.noteChecks',
+    name: BROKER_A,
+    brokerId: 1,
+    untilWallMs: 1_700_000_000_000,
+    isSuspended: true,
+  },
   'brokerSet.noteBroker': {
     type: 'brokerSet.noteBroker',
     name: BROKER_A,

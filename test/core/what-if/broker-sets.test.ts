@@ -145,7 +145,7 @@ test('a set that waits for all three copies is foreseen to block when any broker
   }
 });
 
-test('the third silent master within a minute is waited for', () => {
+test('the cool-down of the third silent master in a row is foreseen', () => {
   const brokers = new BrokerTier([IDC_A, IDC_A, IDC_B]).begin();
   const freezeMaster = (): number => {
     const { currentMaster } = brokers;
@@ -161,7 +161,7 @@ test('the third silent master within a minute is waited for', () => {
   assert.equal(row?.cause, 'coolingDown');
   const electedMs = freezeMaster();
   const foreseenMs = row?.pauseMs ?? 0;
-  assert.ok(electedMs > 20_000 && Math.abs(foreseenMs - electedMs) < 6_000, `${foreseenMs} and ${electedMs}`);
+  assert.ok(electedMs > 9_000 && Math.abs(foreseenMs - electedMs) < 6_000, `${foreseenMs} and ${electedMs}`);
 });
 
 test('the pause that is foreseen follows the measured heartbeats, and unclean election is foreseen with a loss', () => {

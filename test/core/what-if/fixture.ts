@@ -27,6 +27,7 @@ export const present = (change: Partial<Present> = {}, silent: readonly string[]
   electionTimeoutMs: 500,
   probeIntervalMs: 100,
   stops: [],
+  history: [],
   brokerSetHistory: [],
   sites: new Map(SITES.map((name) => [name, { name, kind: name === 'witness' ? 'witness' : 'idc' }])),
   avoided: new Set(),

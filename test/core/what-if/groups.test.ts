@@ -85,9 +85,24 @@ test('a cool-down waits with silence, but not with a process or an IDC that is g
     cooldownMs: 60_000,
     cooldown: { recordId: 'r', sinceWallMs: WALL_MS - 20_000 },
   });
-  const frozen = rowOf(cooling, { failure: 'frozen', target: 'm' });
+  const earlierFailover = {
+    id: 'q',
+    group: cooling.group.key,
+    reason: 'masterLost',
+    epoch: cooling.group.epoch,
+    from: null,
+    to: null,
+    by: 'pollux',
+    evidence: [],
+    steps: [{ step: 'fencing', wallMs: WALL_MS - 50_000, detail: '' }],
+    candidates: [],
+    loss: { predictedBytes: 0n, measuredBytes: null },
+    tail: null,
+    outcome: 'completed',
+  } as const;
+  const frozen = rowOf(cooling, { failure: 'frozen', target: 'm' }, present({ history: [earlierFailover] }));
   assert.equal(brief(frozen), 'failsOver coolingDown a2|b1 pollux group acknowledge orders --cluster main');
-  assert.equal(frozen.pauseMs, 40_100);
+  assert.equal(frozen.pauseMs, 10_100);
   for (const target of ['m', 'idc-a']) assert.equal(rowOf(cooling, target).cause, 'masterLost');
 });
 

@@ -15,7 +15,10 @@ function knownAt() {
   const heard: BrokerHeard[] = [];
   const at = { nowMs: 0 };
   const clock = { now: () => ({ monotonicMs: at.nowMs, wallMs: at.nowMs }) };
-  const knownBrokers = new KnownBrokers({ brokerHeard: (one) => heard.push(one) }, clock);
+  const knownBrokers = new KnownBrokers(
+    { brokerHeard: (one) => one.what !== 'pulse' && heard.push(one) },
+    clock,
+  );
   const heartbeat = (nth: number, channel: number, timeoutMs = 10_000): void =>
     knownBrokers.heard({
       ...identity(nth),

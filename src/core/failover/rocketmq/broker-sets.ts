@@ -15,7 +15,7 @@ import type { BrokerSetRequest } from '../../leader/requests.ts';
 import type { RocketmqProbeAnswer } from '../../leader/rocketmq-port.ts';
 import { GroupSweep } from '../../leader/rules.ts';
 import { unreachable } from '../../primitives/assert.ts';
-import type { GroupName, NodeName } from '../../primitives/identifiers.ts';
+import type { GroupName, NodeName, SiteName } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
@@ -31,12 +31,14 @@ import {
   type BrokerEvidenceRow,
   BrokerEvidenceStore,
   type BrokerHeard,
+  type BrokerPulse,
   brokerEvidenceRows,
   brokerObserverReports,
   knownHeartbeat,
   seenOf,
   toldOf,
 } from './evidence.ts';
+import { possibleSuccessors } from './hand-over.ts';
 import { type JudgeParts, judgeSet } from './judge-set.ts';
 import { KnownFaults } from './known-faults.ts';
 import { noteOffsetInEpoch } from './master-role.ts';
@@ -45,7 +47,7 @@ import { SetOutages } from './outages.ts';
 import { missedHeartbeatsMs } from './periods.ts';
 import { plannedElections } from './planned-elections.ts';
 import { setReadinessAlerts } from './readiness-alerts.ts';
-import { clearExpiredAlerts, heedRefusal, logApplied, noteElection } from './records.ts';
+import { clearExpiredAlerts, heedRefusal, logApplied } from './records.ts';
 import { RegistrationExpiry, RegistrationsUnderWay } from './registrations.ts';
 import { setRiskAlerts } from './risk-alerts.ts';
 import { noteBlockedSets, setRouteAlerts } from './route-alerts.ts';
@@ -106,6 +108,8 @@ export class BrokerSets {
       context,
       evidenceStore,
       asks,
+      hosts: this.#sets.hosts,
+      siteOf: (broker) => this.#siteOf(broker),
       reportProbe: (broker, answer, now) => this.#reportProbe(broker, answer, now),
       onProbeResult: ({ subject }, now) => this.#lookAtBroker(subject, now),
     });
@@ -120,7 +124,12 @@ export class BrokerSets {
     this.plannedElections = plannedElections(this.#parts);
   }
 
-  heard(heard: BrokerHeard, now: Instant): void {
+  heard(heard: BrokerHeard | BrokerPulse, now: Instant): void {
+    if (heard.what === 'pulse') {
+      const { cluster, name, address } = heard;
+      this.#sets.hosts.pulsed({ cluster, name, address }, now);
+      return;
+    }
     const before = this.#sets.evidenceStore.of(heard);
     const evidence = this.#sets.evidenceStore.heard(heard, now);
     if (heard.what === 'heartbeat') {
@@ -133,10 +142,10 @@ export class BrokerSets {
       this.#hearsUntilMs = Math.max(this.#hearsUntilMs, now.monotonicMs + forMs);
     }
     if (evidence !== null) this.#routesOnly.heard(before, evidence, now);
-    // A connection that closes or opens may change a verdict, so judge the broker now. Everything else waits for the sweep.
+    // A connection that closes or opens may change a verdict, and a stopping master waits. Everything else is left to the sweep.
     if (evidence === null || !this.#context.leads(now)) return;
     const isNews = evidence.closedAtMs !== null || before === null || before.closedAtMs !== null;
-    if (isNews) this.#lookAtBroker(heard, now);
+    if (isNews || evidence.heartbeat?.plugIn.isStopping) this.#lookAtBroker(heard, now);
   }
 
   #noteOffset({ name, address }: BrokerRef, offset: bigint, now: Instant): void {
@@ -156,6 +165,11 @@ export class BrokerSets {
   }
 
   answered(askId: number, answer: RocketmqProbeAnswer, now: Instant): void {
+    const checked = this.#sets.hosts.answered(askId, answer, now);
+    if (checked !== null) {
+      this.#lookAtBroker(checked, now);
+      return;
+    }
     const relayed = this.#sets.asks.relayedFor(askId);
     if (relayed !== null) this.#routesOnly.tellLastSign(relayed.from, relayed.address, now);
     this.#sets.asks.answered(askId, answer, now);
@@ -201,6 +215,7 @@ export class BrokerSets {
     const sets = this.#sets;
     sets.watchingSinceMs = Math.min(sets.watchingSinceMs, now.monotonicMs);
     sets.asks.expire(now);
+    sets.hosts.look(now);
     if (now.monotonicMs - this.#lastShareMs >= SHARE_INTERVAL_MS) {
       this.#lastShareMs = now.monotonicMs;
       this.#share(now);
@@ -216,7 +231,7 @@ export class BrokerSets {
         setReadinessAlerts(sets, now);
         sets.floors.commit(this.#context, now);
         this.#outages.look(now);
-        noteBlockedSets(this.#context);
+        noteBlockedSets(sets);
       }
     }
     if (now.monotonicMs - this.#lastSweepMs < SWEEP_INTERVAL_MS || !this.#context.leads(now)) return;
@@ -272,7 +287,6 @@ export class BrokerSets {
     if (command.type !== 'brokerSet.alterSyncStateSet') run.proposedAtMs = null;
     if (command.type === 'brokerSet.elect') {
       run.isFresh = result.ok;
-      if (result.ok && command.reason === 'masterLost') noteElection(run, run.electingAfter, now);
       const value = { kind: 'applied', index, changed: true } as const;
       sets.answerAll(run, result.ok ? accepted(value) : result);
     }
@@ -314,6 +328,12 @@ export class BrokerSets {
         ...(gaps.length > 0 && { gaps }),
       }));
     });
+  }
+
+  /** Whether another broker could take over from the set's master, by the heartbeats that this node knows. */
+  canHandOver(name: GroupName, now: Instant): boolean {
+    const set = this.#sets.setOf(name);
+    return set !== null && possibleSuccessors(this.#sets, set, now).length > 0;
   }
 
   /** Whether some set is in the first confirmation round about its master, or in the first search for a successor. */
@@ -377,14 +397,18 @@ export class BrokerSets {
     return this.#sets.masterSilenceMs(set ?? { detectionMs: SILENCE_MS }, broker);
   }
 
+  #siteOf({ name, address }: BrokerRef): SiteName | null {
+    const set = this.#sets.setOf(name);
+    const member = set === null ? null : brokerByAddress(set, address);
+    return member?.site ?? this.#context.state().registrations.get(address)?.site ?? null;
+  }
+
   #reportProbe(broker: BrokerRef, answer: RocketmqProbeAnswer, now: Instant): ProbeResult {
     const sets = this.#sets;
     const { options, stalledUntilMs } = this.#context;
     const set = sets.setOf(broker.name);
     const registration = this.#context.state().registrations.get(broker.address);
-    const member =
-      set === null ? undefined : [...set.brokers.values()].find(({ address }) => address === broker.address);
-    const site = member?.site ?? registration?.site ?? null;
+    const site = this.#siteOf(broker);
     return reportBrokerProbe({
       own: sets.evidenceStore.of(broker),
       name: broker.name,

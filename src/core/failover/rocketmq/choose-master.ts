@@ -30,6 +30,8 @@ export type AskedBroker = {
   readonly answer: RocketmqProbeAnswer | null;
   /** The fault in the broker's newest heartbeat. It counts only for a broker that has not answered. */
   readonly heardFault?: BrokerFault | undefined;
+  /** Whether the broker's newest heartbeat announces its stop. */
+  readonly isHeardStopping?: boolean;
   /** When the broker last copied its master's consumer offsets, if it reports that. */
   readonly offsetsCopiedAtMs?: number | undefined;
   /** What the broker would lack as the master. */
@@ -55,6 +57,8 @@ export type ProbedBroker = {
   readonly actsAsMaster: boolean;
   readonly serves: boolean;
   readonly fault: BrokerFault | null;
+  /** The broker has begun an orderly stop. */
+  readonly isStopping?: boolean;
   /** Present only if the broker gave no usable answer, and its heartbeat was used instead. */
   readonly byHeartbeat?: { readonly why: string; readonly ageMs: number; readonly grows: boolean };
 };
@@ -100,7 +104,18 @@ function readAnswer(
         return 'its answer has an impossible epoch or offset';
       // A restarted broker that still waits for its role answers with the id from its configuration, which may be 0.
       const actsAsMaster = serves && answer.brokerId === 0;
-      return { id, site, priority, epoch, maxOffset, actsAsMaster, serves, fault: answer.fault ?? null };
+      const { fault = null, isStopping } = answer;
+      return {
+        id,
+        site,
+        priority,
+        epoch,
+        maxOffset,
+        actsAsMaster,
+        serves,
+        fault,
+        ...(isStopping && { isStopping }),
+      };
     }
     case 'answeredError':
       return `it answered with error ${answer.code} (${answer.remark})`;
@@ -138,6 +153,7 @@ function readBroker(set: ChosenSet, asked: AskedBroker): ProbedBroker | string {
     actsAsMaster,
     serves,
     fault,
+    ...(asked.isHeardStopping && { isStopping: true }),
     byHeartbeat: { why, ageMs, grows },
   };
 }
@@ -166,19 +182,26 @@ export function withStaleOffsets(
   return new Set(stale.map(({ id }) => id));
 }
 
-/** Sorts the better candidate first. With `prefersMaster`, a running master beats the other brokers of its epoch. */
-function byWhatTheyHold(
+type Order = (one: ProbedBroker, other: ProbedBroker) => number;
+
+/** Sorts the fuller candidate first. With `prefersMaster`, a running master beats the other brokers of its epoch. */
+const byWhatTheyHold =
+  (prefersMaster: boolean): Order =>
+  (one, other) => {
+    if (one.epoch !== other.epoch) return other.epoch - one.epoch;
+    if (prefersMaster && one.actsAsMaster !== other.actsAsMaster) return one.actsAsMaster ? -1 : 1;
+    return Number(other.maxOffset > one.maxOffset) - Number(one.maxOffset > other.maxOffset);
+  };
+
+/** Sorts the better of two candidates with the same acknowledged messages first. */
+function byFitness(
   set: ChosenSet,
-  prefersMaster: boolean,
   stale: ReadonlySet<number>,
   unreadiness: (broker: ProbedBroker) => number,
-): (one: ProbedBroker, other: ProbedBroker) => number {
+): Order {
   const home = set.master === null ? null : set.brokers.get(set.master)?.site;
   const isHome = ({ site }: ProbedBroker): boolean => site !== null && site === home;
   return (one, other) => {
-    if (one.epoch !== other.epoch) return other.epoch - one.epoch;
-    if (prefersMaster && one.actsAsMaster !== other.actsAsMaster) return one.actsAsMaster ? -1 : 1;
-    if (one.maxOffset !== other.maxOffset) return one.maxOffset > other.maxOffset ? -1 : 1;
     if (unreadiness(one) !== unreadiness(other)) return unreadiness(one) - unreadiness(other);
     if (stale.has(one.id) !== stale.has(other.id)) return stale.has(one.id) ? 1 : -1;
     if (one.priority !== other.priority) return one.priority - other.priority;
@@ -215,15 +238,16 @@ export function chooseMaster(
   const stale = withStaleOffsets(asked);
   const byId = new Map(asked.map((broker) => [broker.id, broker]));
   const unreadiness = ({ id }: ProbedBroker): number => unreadinessOf(byId.get(id)?.gaps ?? []);
-  const ranked = [...read.values()]
-    .filter(eligible)
-    .sort(byWhatTheyHold(set, prefersMaster, stale, unreadiness));
+  const fitter = byFitness(set, stale, unreadiness);
+  const ranked = [...read.values()].filter(eligible).sort(fitter).sort(byWhatTheyHold(prefersMaster));
   // Under load, two members seldom end at the same offset. Messages that nobody has acknowledged must not decide for
   // a broker that would lock clients out.
   const equals = ranked.filter(
     ({ id, epoch }, index) => index === 0 || (epoch === ranked[0]?.epoch && byId.get(id)?.hasAllAcknowledged),
   );
-  const [chosen] = sortedBy(equals, unreadiness);
+  // A running master still stores messages of its own, so the member that was probed last would have the longest log.
+  const hasRunningMaster = read.get(set.master ?? 0)?.actsAsMaster === true && !prefersMaster;
+  const [chosen] = hasRunningMaster ? equals.sort(fitter) : sortedBy(equals, unreadiness);
   const candidates = results.map(({ broker, result }): BrokerCandidate => {
     const { id, site } = broker;
     if (typeof result === 'string')

@@ -9,38 +9,62 @@ import {
   Confirmations,
 } from '../../detection/confirmation.ts';
 import { CONFIRMATION_PROBE_MS, type ProbeResult } from '../../detection/evidence.ts';
+import { SITE_NODES_SILENT_MS } from '../../detection/lost-sites.ts';
 import { neverReached, probeResultOf, type Witness, type Word } from '../../detection/probe-result.ts';
+import { type HostFinding, HURRIES_FOR_MS } from '../../detection/pulse-watch.ts';
 import type { Timed } from '../../detection/suspicion.ts';
 import { reasonToAbstain, silenceSince } from '../../detection/suspicion.ts';
 import type { Context } from '../../leader/context.ts';
-import type { BrokerRef } from '../../leader/messages.ts';
+import type { BrokerRef, SuspectedBroker } from '../../leader/messages.ts';
 import { hasAnswered, type RocketmqProbeAnswer } from '../../leader/rocketmq-port.ts';
-import type { GroupName } from '../../primitives/identifiers.ts';
+import type { GroupName, SiteName } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
 import type { BrokerAsks } from './broker-asks.ts';
-import { type BrokerEvidence, type BrokerEvidenceStore, graceOf } from './evidence.ts';
+import { type BrokerEvidence, type BrokerEvidenceStore, graceOf, HOST_GONE } from './evidence.ts';
+import type { MasterHosts } from './master-hosts.ts';
 
-export type BrokerRound = ConfirmationRound<BrokerRef>;
-export type BrokerConfirmations = Confirmations<BrokerRef>;
+export type BrokerRound = ConfirmationRound<SuspectedBroker>;
+export type BrokerConfirmations = Confirmations<SuspectedBroker>;
 
 type BrokerConfirmationParts = {
   readonly context: Context;
   readonly evidenceStore: BrokerEvidenceStore;
   readonly asks: BrokerAsks;
+  readonly hosts: MasterHosts;
+  /** The IDC of a broker, if it is known. */
+  readonly siteOf: (broker: BrokerRef) => SiteName | null;
   /** Turns the answer to a fresh probe into this node's probe result. */
   readonly reportProbe: (broker: BrokerRef, answer: RocketmqProbeAnswer, now: Instant) => ProbeResult;
-  readonly onProbeResult: ConfirmationPorts<BrokerRef>['onProbeResult'];
+  readonly onProbeResult: ConfirmationPorts<SuspectedBroker>['onProbeResult'];
 };
 
-export const confirmBrokers = ({
-  context,
-  evidenceStore,
-  asks,
-  reportProbe,
-  onProbeResult,
-}: BrokerConfirmationParts): BrokerConfirmations =>
-  new Confirmations({
+const HOST_WORDS: Readonly<Record<HostFinding, Word>> = {
+  gone: { verdict: 'dead', ground: 'silence', detail: HOST_GONE },
+  there: { verdict: 'alive', ground: 'links', detail: 'its host is there' },
+  pulsing: { verdict: 'alive', ground: 'answer', detail: 'its pulses arrive' },
+  unknown: { verdict: 'abstain', detail: 'its host cannot be checked from here' },
+};
+
+/** This node's verdict on a master whose host the leader has found gone. */
+function reportHost(
+  { context, evidenceStore, hosts, siteOf }: BrokerConfirmationParts,
+  broker: BrokerRef,
+  now: Instant,
+): ProbeResult {
+  const site = siteOf(broker);
+  const brokerSiteHeard = site === null ? null : context.hearsSite(site, now, SITE_NODES_SILENT_MS);
+  const witness = { site: context.options.site, brokerSiteHeard };
+  const stall = reasonToAbstain({ detectionMs: HURRIES_FOR_MS, now, stalledUntilMs: context.stalledUntilMs });
+  if (stall !== null) return probeResultOf(witness, { verdict: 'abstain', detail: stall });
+  const own = evidenceStore.of(broker);
+  if (own === null) return probeResultOf(witness, neverReached('no pulse', witness));
+  return probeResultOf(witness, HOST_WORDS[hosts.finding(broker, own.heardAtMs, now)]);
+}
+
+export function confirmBrokers(parts: BrokerConfirmationParts): BrokerConfirmations {
+  const { context, evidenceStore, asks, hosts, reportProbe, onProbeResult } = parts;
+  return new Confirmations({
     node: context,
     roundsAtOnce: LIMITS.brokerRounds,
     ask: (to, { term, confirmId, subject: broker }) =>
@@ -52,6 +76,10 @@ export const confirmBrokers = ({
         message: { type: 'confirmBrokerReply', term, confirmId, broker, testimony },
       }),
     reportProbe: (broker, now, say) => {
+      if (broker.byHost) {
+        hosts.whenChecked(broker, now, (at) => say(reportHost(parts, broker, at), at));
+        return;
+      }
       const { address } = broker;
       const probe = { address, ask: { kind: 'probe' }, timeoutMs: CONFIRMATION_PROBE_MS } as const;
       asks.ask(probe, null, now, (answer, at) => {
@@ -62,6 +90,7 @@ export const confirmBrokers = ({
     },
     onProbeResult,
   });
+}
 
 /**
  * The input for one node's verdict on a suspected broker. A closed connection alone proves nothing, because a broker

@@ -57,7 +57,7 @@ function mayLackLastMessages(sets: SetContext, { set, search, choice, chosen }: 
   const isMasterGone =
     search.reason === 'masterLost' ||
     search.reason === 'masterBack' ||
-    (search.reason === 'operator' && !hasRunningMaster(set, choice));
+    ((search.reason === 'operator' || search.reason === 'handover') && !hasRunningMaster(set, choice));
   if (!isMasterGone) return false;
   const lastConfirmedMs = sets.floors.heardAtMs(set);
   return !set.syncStateSet.some((id) => {

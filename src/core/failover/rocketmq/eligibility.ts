@@ -43,7 +43,7 @@ export function eligibility(
   return (broker) => {
     const { id, site, fault } = broker;
     if (fault !== null && !isForced && !keepsRole(search, broker)) return false;
-    if (floorObjection(set, floor, broker) !== null) return false;
+    if (broker.isStopping || floorObjection(set, floor, broker) !== null) return false;
     // A pause of automation forbids moving the master, but a restarted master may keep its role.
     if (followsRestart(set, search) && isPaused) return id === set.master;
     if (wanted !== null && id !== wanted) return false;
@@ -56,7 +56,10 @@ export const objectionTo = (
   set: BrokerSet,
   { floor }: Pick<Search, 'floor'>,
   broker: ProbedBroker,
-): string | null => faultObjection(broker.fault) ?? shortfallOf(set, floor, broker);
+): string | null =>
+  faultObjection(broker.fault) ??
+  shortfallOf(set, floor, broker) ??
+  (broker.isStopping ? 'it is being stopped' : null);
 
 /** A log that was still growing at its last heartbeat may have reached the floor since, so no loss is claimed for it. */
 function shortfallOf(set: BrokerSet, floor: Floor | null, broker: ProbedBroker): string | null {

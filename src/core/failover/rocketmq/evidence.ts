@@ -57,6 +57,9 @@ export type BrokerHeard = {
   | { readonly what: 'closed' }
 );
 
+/** A master's plug-in has sent its pulse. It serves only `master-hosts.ts`, and is no sign of life for the detection time. */
+export type BrokerPulse = BrokerRef & { readonly what: 'pulse' };
+
 export type BrokerEvidence = {
   readonly ref: BrokerRef;
   /** Newest sign of life of any kind. */
@@ -233,7 +236,7 @@ export type BrokerSuspicion =
   | { readonly kind: 'alive' }
   | {
       readonly kind: 'suspect';
-      readonly path: 'closed' | 'silence' | 'neverHeard';
+      readonly path: 'closed' | 'silence' | 'neverHeard' | 'gone';
       readonly detail: string;
     }
   /** Only another node has contact with the broker. It is alive, but cannot be reached from here. */
@@ -251,11 +254,15 @@ type SuspectInput = Timed & {
   /** Since when this node has been listening for brokers. */
   readonly watchingSinceMs: number;
   readonly stalledUntilMs: number | null;
+  /** Set for a master that need not be silent for `silenceMs`, because its host is gone. */
+  readonly isHostGone?: boolean;
 };
 
 /** After a start or a stall, a node suspects no broker for at most this long, even one with a longer detection time. */
 const GRACE_MS = 3_000;
 export const graceOf = (silenceMs: number): number => Math.min(silenceMs, GRACE_MS);
+
+export const HOST_GONE = 'its pulses have stopped, and its host accepts no connection';
 
 export function suspectBroker(input: SuspectInput): BrokerSuspicion {
   const { own, elsewhereAtMs, silenceMs, now } = input;
@@ -277,7 +284,8 @@ export function suspectBroker(input: SuspectInput): BrokerSuspicion {
     };
   }
   const silentMs = silenceSince(input, own?.heardAtMs ?? input.watchingSinceMs);
-  if (silentMs < silenceMs) return { kind: 'alive' };
+  if (silentMs < silenceMs)
+    return input.isHostGone ? { kind: 'suspect', path: 'gone', detail: HOST_GONE } : { kind: 'alive' };
   const detail =
     own === null ? 'never heard since this node started' : `nothing heard for ${Math.round(silentMs)} ms`;
   if (elsewhereAtMs !== null && silenceSince(input, elsewhereAtMs) < silenceMs)

@@ -6,14 +6,17 @@
 
 import { aboutBrokerSet } from '../../alerts/subject.ts';
 import { isOutdated, loggedAs } from '../../detection/confirmation.ts';
+import { SITE_NODES_SILENT_MS } from '../../detection/lost-sites.ts';
 import { unreachable } from '../../primitives/assert.ts';
 import { commandLine } from '../../primitives/command-line.ts';
+import type { NodeName } from '../../primitives/identifiers.ts';
 import { type Instant, pauseMs } from '../../primitives/instant.ts';
 import { stopOfBrokerSet, wasNeverMastered } from '../../state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
 import { isEpochOf } from './choose-master.ts';
 import { isClosedSet } from './closed-sets.ts';
 import type { BrokerConfirmations, BrokerRound } from './confirmation.ts';
+import { handOver } from './hand-over.ts';
 import { reopenMaster } from './master-closure.ts';
 import { masterlessMessage } from './masterless-text.ts';
 import { cooldownLeftMs, cooldownMessage, noteSuspicion, stopMessage } from './records.ts';
@@ -58,6 +61,8 @@ export function judgeSet(parts: JudgeParts, set: BrokerSet, now: Instant): void 
   if (set.master === null) seekMaster(parts, set, run, now);
   else suspectMaster(parts, set, run, now);
   if (run.search === null) heedAhead(parts, set, run, now);
+  if (run.search === null && run.round === null && !sets.awaitsProposal(run, now))
+    handOver(sets, set, run, now, (again, at) => judgeSet(parts, again, at));
 }
 
 function updateAlerts(sets: SetContext, set: BrokerSet, now: Instant): void {
@@ -81,7 +86,7 @@ function suspectMaster(parts: JudgeParts, set: BrokerSet, run: SetRun, now: Inst
     return;
   }
   const ref = sets.refOf(set, master);
-  const suspicion = sets.suspicion(ref, sets.masterSilenceMs(set, ref), now);
+  const suspicion = sets.masterSuspicion(set, ref, now);
   switch (suspicion.kind) {
     case 'alive':
       dropRound(parts, run);
@@ -120,13 +125,23 @@ function suspectMaster(parts: JudgeParts, set: BrokerSet, run: SetRun, now: Inst
     address: master.address,
     suspicion: suspicion.detail,
   });
-  run.round = parts.rounds.open(ref, master.site, suspicion.detail, now);
+  const suspected = suspicion.path === 'gone' ? { ...ref, byHost: true as const } : ref;
+  run.round = parts.rounds.open(suspected, master.site, suspicion.detail, now);
 }
 
 function dropRound({ rounds }: JudgeParts, run: SetRun): void {
   rounds.close(run.round);
   run.round = null;
 }
+
+/**
+ * A master that any node still hears is not replaced. The nodes share their contacts too slowly for a lost host's short
+ * detection, so each of these nodes has to be asked.
+ */
+const nodesInContact = ({ context }: SetContext, now: Instant): NodeName[] =>
+  context.options.voters
+    .map(({ node }) => node)
+    .filter((node) => context.hears(node, now, SITE_NODES_SILENT_MS));
 
 /** Step 2: acts on the verdict of the confirmation round, once there is one. */
 function heedVerdict(
@@ -138,7 +153,7 @@ function heedVerdict(
   now: Instant,
 ): void {
   const { sets, rounds } = parts;
-  const conclusion = rounds.conclude(round, now);
+  const conclusion = rounds.conclude(round, now, round.subject.byHost ? nodesInContact(sets, now) : []);
   if (conclusion === null) return;
   run.round = null;
   const level = conclusion.verdict === 'dead' ? 'warn' : 'info';
@@ -172,14 +187,14 @@ function replaceMaster(parts: JudgeParts, set: BrokerSet, run: SetRun, now: Inst
   const { death } = run;
   if (death === null) return;
   const stop = stopOfBrokerSet(sets.context.state(), set);
-  const coolingMs = cooldownLeftMs(run, death.kind, now);
+  const coolingMs = death.kind === 'silence' ? cooldownLeftMs(sets, set, now) : 0;
   if (stop !== null || coolingMs > 0) {
     const outcome = stop !== null ? 'automaticStopped' : 'coolingDown';
     const message = stop !== null ? stopMessage(set, stop) : cooldownMessage(set, coolingMs);
     sets.context.alerts.raise(outcome, aboutBrokerSet(set.key), message, now);
     noteSuspicion(sets, set, run, { outcome, detail: message }, now);
     run.death = null;
-    run.nextRoundMs = now.monotonicMs + set.detectionMs;
+    run.nextRoundMs = now.monotonicMs + (stop === null ? coolingMs : set.detectionMs);
     return;
   }
   const candidates = set.syncStateSet.filter((id) => id !== death.brokerId);

@@ -86,6 +86,13 @@ function routesOnlyObstacle({ namedSets, declaredTopics }: MetadataState, name: 
   return null;
 }
 
+function diskFullText({ id, address, handsOver }: Broker): string {
+  const remedy = handsOver
+    ? 'No slave has taken over. Bring one into the sync state set, or resume paused automation. Or free space on the disk, and restart the broker.'
+    : 'Stop it; a slave that is in sync then takes over. Free space on the disk, and start the broker again.';
+  return `master ${id} (${address}) cannot write to its log, probably because its disk is full. ${remedy}`;
+}
+
 export class SetOutages {
   readonly #sets: SetContext;
   /** One entry for each broker set. A set that has left the state keeps its entry while its outage lasts. */
@@ -236,8 +243,7 @@ export class SetOutages {
       return `no node hears master ${master.id}, and no successor has been elected. Start that broker or repair its network, or choose another with ${elect}.`;
     if (watch.confirmation === null && sets.run(set, now).tellings.get(master.id)?.done === false)
       return `broker ${master.id} was elected, but has not taken the role of master. Read its log, and restart it. ${acceptLoss(set)}`;
-    if (heardFaultOf(sets, set, master)?.kind === DISK_FULL)
-      return `master ${master.id} (${master.address}) has failed to write to its log, probably because its disk is full, and confirms no further message. Stop it; a slave that is in sync then takes over. Free space on the disk, and start the broker again.`;
+    if (heardFaultOf(sets, set, master)?.kind === DISK_FULL) return diskFullText(master);
     if (writeRefusalOf(set) !== null) return refusalText(set, master);
     return this.#waitsForSlaves(set, master, watch) || this.#confirmsLate(set, watch, now)
       ? `master ${master.id} stores messages that its slaves do not confirm in time. Check the slaves, and their link to its replication port; ${commandLine('broker-set show', [set.name])} shows their offsets.`

@@ -5,7 +5,7 @@
  */
 
 import { aboutBrokerSet } from '../../alerts/subject.ts';
-import type { DeathKind } from '../../detection/confirmation.ts';
+import { cooldownSilenceOfSet } from '../../detection/cooldown.ts';
 import { isTurn, lineText, withLine } from '../../detection/notes.ts';
 import { authorOf, lifting } from '../../leader/brakes.ts';
 import { commandLine } from '../../primitives/command-line.ts';
@@ -15,6 +15,7 @@ import { LIMITS } from '../../primitives/limits.ts';
 import type { Refusal, Result } from '../../primitives/refusal.ts';
 import { isRoleStepOf, roleStep, STEPPED_DOWN_CLOSED } from '../../primitives/stored-details.ts';
 import type { Command } from '../../state/command.ts';
+import { masterBrokerOf } from '../../state/rocketmq/broker-set-queries.ts';
 import type { BrokerSet, BrokerSetRecord } from '../../state/rocketmq/broker-set-state.ts';
 import type { AutomaticStop, MetadataState } from '../../state/state.ts';
 import { lateMembers } from './confirmed-offset.ts';
@@ -246,35 +247,19 @@ export function clearExpiredAlerts(sets: SetContext, set: BrokerSet, run: SetRun
   }
 }
 
-/*
- * Two things hold back automatic elections: an operator's pause of automation, and a cool-down after repeated
- * elections. Evidence is collected regardless. A master that a quorum found dead is normally replaced at once, even
- * right after an election, because an election loses nothing and RocketMQ's clients wait for it. But each election
- * leaves the new master alone in sync, so a flapping network, or a load that stalls every master, must be slowed down.
- * The cool-down therefore applies only to silence, and not to a process that exited or an IDC that was lost.
- */
-
-/** At most `most` elections may replace a silent master within `withinMs`. The next one waits. */
-const SILENT_ELECTIONS = { most: 2, withinMs: 60_000 } as const;
-
 /** The IDCs in which an operator has paused automation. No broker there is elected automatically. */
 export const closedIdcs = ({ stops }: Pick<MetadataState, 'stops'>): ReadonlySet<SiteName> =>
   new Set(stops.flatMap(({ scope }) => (scope.kind === 'idc' ? [scope.site] : [])));
 
-export function cooldownLeftMs(
-  { silentElectionsMs }: Pick<SetRun, 'silentElectionsMs'>,
-  kind: DeathKind,
-  { monotonicMs }: Instant,
-): number {
-  const first = silentElectionsMs.at(-SILENT_ELECTIONS.most);
-  if (kind !== 'silence' || first === undefined) return 0;
-  return Math.max(0, first + SILENT_ELECTIONS.withinMs - monotonicMs);
-}
-
-/** Counts an applied election towards the cool-down, if it replaced a silent master. */
-export function noteElection(run: SetRun, kind: DeathKind | null, { monotonicMs }: Instant): void {
-  if (kind === 'silence')
-    run.silentElectionsMs = [...run.silentElectionsMs, monotonicMs].slice(-SILENT_ELECTIONS.most);
+/** For how much longer the master has to stay silent, because the set has just failed over. */
+export function cooldownLeftMs(sets: SetContext, set: BrokerSet, now: Instant): number {
+  const master = masterBrokerOf(set);
+  if (master === null) return 0;
+  const heardAtMs = Math.max(sets.heardAtMs(sets.refOf(set, master)), sets.watchingSinceMs);
+  return Math.max(
+    0,
+    cooldownSilenceOfSet(sets.context.state(), set, now.wallMs) - (now.monotonicMs - heardAtMs),
+  );
 }
 
 export const stopMessage = (set: BrokerSet, stop: AutomaticStop): string =>
@@ -282,8 +267,8 @@ export const stopMessage = (set: BrokerSet, stop: AutomaticStop): string =>
   `Lift that with ${lifting(stop, set)}, or move by hand with ${commandLine('broker-set elect', [set.name], { to: 'ID' })}.`;
 
 export const cooldownMessage = (set: BrokerSet, leftMs: number): string =>
-  `Master ${set.master} of broker set ${set.name} is silent, but is not replaced yet. ${SILENT_ELECTIONS.most} silent masters were already ` +
-  `replaced within a minute, so it is left alone for another ${Math.ceil(leftMs / 1_000)} s. Check the network and the load, then wait, or move it with ${commandLine('broker-set elect', [set.name], { to: 'ID' })}.`;
+  `Master ${set.master} of broker set ${set.name} is silent, but the set has just failed over. So the master is replaced only if it stays silent ` +
+  `for another ${Math.ceil(leftMs / 1_000)} s. Check the network and the load. To move it at once, run ${commandLine('broker-set elect', [set.name], { to: 'ID' })}.`;
 
 /** The last resort that alerts offer to an operator who cannot wait. */
 export const acceptLoss = ({ name }: Pick<BrokerSet, 'name'>): string =>

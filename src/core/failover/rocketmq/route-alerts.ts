@@ -6,6 +6,7 @@
 import { type AlertFinding, isNamed } from '../../alerts/board.ts';
 import { aboutBrokerSet } from '../../alerts/subject.ts';
 import type { Context } from '../../leader/context.ts';
+import { DISK_FULL } from '../../primitives/broker-fault.ts';
 import { groupKey } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { LIMITS } from '../../primitives/limits.ts';
@@ -21,6 +22,8 @@ import type {
 } from '../../state/rocketmq/broker-set-state.ts';
 import { predictWrites } from '../../state/rocketmq/predictions.ts';
 import type { MetadataState } from '../../state/state.ts';
+import { heardFaultOf } from './objections.ts';
+import type { SetContext } from './set-context.ts';
 
 const REASONS: Readonly<Record<LeftOutTopic['why'], string>> = {
   name: `a name has 1 to ${LIMITS.rocketmqTopicCharacters} characters`,
@@ -80,13 +83,22 @@ export function setRouteAlerts(context: Context, now: Instant): void {
   );
 }
 
-/**
- * Commits whether a set's writes are waiting for a lost slave. Only the leader knows that, but every node needs it for
- * its routes.
- */
-export function noteBlockedSets(context: Context): void {
-  for (const { key, name, isBlocked = false } of context.state().brokerSets.values()) {
-    if (isBlocked === (context.alerts.find('shortage', aboutBrokerSet(key)) !== null)) continue;
+/** Whether the master waits for a lost slave, has a full disk, or refuses the nodes' probe messages. */
+function takesNoWrites(sets: SetContext, set: BrokerSet): boolean {
+  const master = masterBrokerOf(set);
+  if (master !== null && heardFaultOf(sets, set, master)?.kind === DISK_FULL) return true;
+  const { alerts } = sets.context;
+  return (['shortage', 'masterRefuses'] as const).some(
+    (name) => alerts.find(name, aboutBrokerSet(set.key)) !== null,
+  );
+}
+
+/** Commits which sets take no writes. Only the leader knows that, but every node needs it for its routes. */
+export function noteBlockedSets(sets: SetContext): void {
+  const { context } = sets;
+  for (const set of context.state().brokerSets.values()) {
+    const { name, isBlocked = false } = set;
+    if (isBlocked === takesNoWrites(sets, set)) continue;
     const command = { type: 'brokerSet.noteWrites', name, isBlocked: isBlocked ? null : true } as const;
     context.emit({ kind: 'propose', command, requester: null });
   }

@@ -6,6 +6,7 @@
  */
 
 import { aboutBrokerSet } from '../../alerts/subject.ts';
+import { SITE_NODES_SILENT_MS } from '../../detection/lost-sites.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { refused } from '../../primitives/refusal.ts';
 import { allHavePlugIn } from '../../state/rocketmq/broker-set-queries.ts';
@@ -69,7 +70,8 @@ type Asked = AskedBroker & { readonly isAwaited: boolean };
  * log then has to truncate it.
  */
 function hasAllAcknowledged(sets: SetContext, set: BrokerSet, { reason }: Search, broker: Broker): boolean {
-  if (reason !== 'masterLost' || !set.syncStateSet.includes(broker.id)) return false;
+  if ((reason !== 'masterLost' && reason !== 'handover') || !set.syncStateSet.includes(broker.id))
+    return false;
   if (!allHavePlugIn(set)) return false;
   return sets.runsSinceMs(sets.refOf(set, broker)) <= sets.floors.heardAtMs(set);
 }
@@ -94,6 +96,7 @@ export function askedOf(
     serves: false,
     answer,
     heardFault: report?.fault,
+    isHeardStopping: report?.isStopping === true,
     offsetsCopiedAtMs: offsetsCopiedAtMs(report),
     gaps: heardGapsOf(sets, set, broker),
     hasAllAcknowledged: hasAllAcknowledged(sets, set, search, broker),
@@ -200,6 +203,35 @@ function collect(
   );
 }
 
+function allAsked(sets: SetContext, set: BrokerSet, search: Search, now: Instant): Asked[] {
+  const ids = new Set([...search.collection.paths.keys(), ...search.candidates]);
+  const brokers = [...ids].flatMap((id) => set.brokers.get(id) ?? []);
+  return brokers.map((broker) => askedOf(sets, set, search, broker, now));
+}
+
+/** Beside a proven successor, a broker at a site that is still in contact has this long to answer. It may be the better choice. */
+const OTHERS_ANSWER_MS = 200;
+
+/** Whether the search can end before all answers are in, because a ready member with all acknowledged messages has answered. */
+function hasProvenSuccessor(sets: SetContext, set: BrokerSet, search: Search, now: Instant): boolean {
+  const { answers, paths, startedMs } = search.collection;
+  const isAwaited = (id: number): boolean => {
+    const site = set.brokers.get(id)?.site ?? null;
+    const isOver = answers.get(id)?.kind === 'answered' || answers.get(id)?.kind === 'refused';
+    const { context } = sets;
+    const isSiteLost =
+      site !== null &&
+      site !== context.options.site &&
+      context.hearsSite(site, now, SITE_NODES_SILENT_MS) === false;
+    return !isOver && !isSiteLost;
+  };
+  if (now.monotonicMs - startedMs < OTHERS_ANSWER_MS && [...paths.keys()].some(isAwaited)) return false;
+  const asked = allAsked(sets, set, search, now);
+  const { chosen } = choose(set, search, asked, eligibility(sets, set, search, now));
+  const best = asked.find(({ id }) => id === chosen?.id);
+  return chosen?.byHeartbeat === undefined && best?.hasAllAcknowledged === true && best.gaps?.length === 0;
+}
+
 export function driveSearch(
   sets: SetContext,
   set: BrokerSet,
@@ -208,7 +240,9 @@ export function driveSearch(
   judgeAgain: JudgeAgain,
 ): void {
   const { search } = run;
-  if (search === null || !isCollected(search.collection, now)) return;
+  if (search === null) return;
+  const isProven = hasProvenSuccessor(sets, set, search, now);
+  if (!isProven && !isCollected(search.collection, now)) return;
   if (now.monotonicMs - search.collection.startedMs >= ANSWERS_KEPT_MS) {
     run.search = null;
     run.death = null;
@@ -220,12 +254,9 @@ export function driveSearch(
     run.death = null;
     return;
   }
-  const ids = [...search.collection.paths.keys()];
-  const unasked = search.candidates.filter((id) => !search.collection.paths.has(id));
-  const brokers = [...ids, ...unasked].flatMap((id) => set.brokers.get(id) ?? []);
-  const asked = brokers.map((broker) => askedOf(sets, set, search, broker, now));
+  const asked = allAsked(sets, set, search, now);
   const choice = withObjections(set, search, choose(set, search, asked, eligibility(sets, set, search, now)));
-  if (waitsForHeartbeats(search, asked, choice, now)) {
+  if (!isProven && waitsForHeartbeats(search, asked, choice, now)) {
     if (now.monotonicMs - search.collection.startedMs >= ANSWERS_RENEWED_MS)
       run.search = { ...search, collection: collect(sets, set, search, now, judgeAgain) };
     return;
@@ -275,7 +306,7 @@ function answersAgain(sets: SetContext, set: BrokerSet, now: Instant): boolean {
   const master = set.master === null ? undefined : set.brokers.get(set.master);
   if (master === undefined) return false;
   const ref = sets.refOf(set, master);
-  return sets.suspicion(ref, sets.masterSilenceMs(set, ref), now).kind === 'alive';
+  return sets.masterSuspicion(set, ref, now).kind === 'alive';
 }
 
 /** The search for a set that has lost its master, and whose sync state set is known. */
@@ -314,7 +345,6 @@ function elect(
     masterEpoch,
     reason: search.reason,
   });
-  run.electingAfter = search.reason === 'masterLost' ? (run.death?.kind ?? null) : null;
   run.search = null;
   run.death = null;
   const { reason, by, detail, evidence } = search;

@@ -3,7 +3,8 @@
  * each set.
  */
 
-import type { ConfirmedDeath, DeathKind } from '../../detection/confirmation.ts';
+import type { ConfirmedDeath } from '../../detection/confirmation.ts';
+import { cooldownSilenceOfSet } from '../../detection/cooldown.ts';
 import type { Doubt } from '../../detection/notes.ts';
 import type { Context } from '../../leader/context.ts';
 import type { Requester } from '../../leader/effects.ts';
@@ -14,6 +15,7 @@ import type { GroupName, NodeName } from '../../primitives/identifiers.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { checkCommand } from '../../state/command-codec.ts';
 import type { BrokerSetCommand } from '../../state/rocketmq/broker-set-command.ts';
+import { hurriesWhenGone } from '../../state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerSet, ElectionReason, Floor } from '../../state/rocketmq/broker-set-state.ts';
 import type { HistoryEvidence } from '../../state/state-parts.ts';
 import type { BrokerAsks } from './broker-asks.ts';
@@ -28,6 +30,7 @@ import {
   suspectBroker,
 } from './evidence.ts';
 import { HeardFloors } from './heard-floors.ts';
+import { MasterHosts } from './master-hosts.ts';
 import {
   DEFAULT_HEARTBEAT_MS,
   DEFAULT_ROLE_POLL_MS,
@@ -96,13 +99,14 @@ export type SlaveAdmission = {
   isAddressSent: boolean;
 };
 
-/** A master that was told to refuse sends for a planned election; see `master-closure.ts`. */
+/** A master that was told to hold or to refuse sends for a planned election; see `master-closure.ts`. */
 export type Closure = {
   readonly master: Broker;
   readonly masterEpoch: number;
-  readonly successor: number;
+  /** Null if the search chooses it. */
+  readonly successor: number | null;
   readonly sinceMs: number;
-  /** `drained`: the master refuses sends, and its successor has all that it accepted before. */
+  /** `drained`: the master takes no sends, and its successor has all that it accepted before. */
   phase: 'closing' | 'drained' | 'notDrained' | 'reopening';
   /** The drill was aborted, so no election follows. */
   isCancelled: boolean;
@@ -172,12 +176,12 @@ export type SetRun = {
   dropTriedMs: number;
   /** No slave confirms the master's writes, and pollux must not drop them all from the sync state set. */
   waitsForAllSlaves: boolean;
+  /** The attempts to hand the master's role over, and the earliest time of the next one. */
+  handover: { readonly attempts: number; readonly nextMs: number };
   /** This leader has just applied the election that began the epoch. */
   isFresh: boolean;
-  /** The kind of death that led to the proposed election. */
-  electingAfter: DeathKind | null;
-  /** The times of the most recent elections under this leader that replaced a silent master. */
-  silentElectionsMs: readonly number[];
+  /** When this leader last began to replace each broker for a damaged log, by broker id. */
+  readonly damagedAtMs: Map<number, number>;
   /** When the leader last reacted to a broker whose epoch is above the committed one. */
   aheadAskedMs: number;
   /**
@@ -224,9 +228,9 @@ export const newSetRun = (nowMs: number): SetRun => ({
   lag: new ConfirmationLag(),
   dropTriedMs: Number.NEGATIVE_INFINITY,
   waitsForAllSlaves: false,
+  handover: { attempts: 0, nextMs: 0 },
   isFresh: false,
-  electingAfter: null,
-  silentElectionsMs: [],
+  damagedAtMs: new Map(),
   aheadAskedMs: Number.NEGATIVE_INFINITY,
   copyWait: null,
   closure: null,
@@ -258,6 +262,7 @@ function enterEpoch(run: SetRun, masterEpoch: number): void {
   run.stall = null;
   run.lag = new ConfirmationLag();
   run.waitsForAllSlaves = false;
+  run.handover = { attempts: 0, nextMs: 0 };
   run.isFresh = false;
   run.doubt = null;
 }
@@ -285,6 +290,7 @@ export class SetContext {
   readonly asks: BrokerAsks;
   readonly runs = new Map<GroupName, SetRun>();
   readonly floors = new HeardFloors();
+  readonly hosts: MasterHosts;
   /** Since when this node has been listening for brokers; set at its first tick. */
   watchingSinceMs = Number.POSITIVE_INFINITY;
 
@@ -293,6 +299,7 @@ export class SetContext {
     this.evidenceStore = evidenceStore;
     this.observerReports = observerReports;
     this.asks = asks;
+    this.hosts = new MasterHosts(context);
   }
 
   setOf(name: GroupName): BrokerSet | null {
@@ -391,8 +398,18 @@ export class SetContext {
     return now.monotonicMs - this.#connectedAtMs(ref) < this.masterSilenceMs(set, ref);
   }
 
-  suspicion(ref: BrokerRef, silenceMs: number, now: Instant): BrokerSuspicion {
+  /** Whether the master appears dead. During a cool-down, a lost host does not shorten its detection time. */
+  masterSuspicion(set: BrokerSet, ref: BrokerRef, now: Instant): BrokerSuspicion {
+    const isHostGone =
+      this.hosts.finding(ref, this.heardAtMs(ref), now) === 'gone' &&
+      hurriesWhenGone(set) &&
+      cooldownSilenceOfSet(this.context.state(), set, now.wallMs) === 0;
+    return this.suspicion(ref, this.masterSilenceMs(set, ref), now, isHostGone);
+  }
+
+  suspicion(ref: BrokerRef, silenceMs: number, now: Instant, isHostGone = false): BrokerSuspicion {
     return suspectBroker({
+      isHostGone,
       own: this.evidenceStore.of(ref),
       elsewhereAtMs: this.#heardElsewhereAtMs(ref),
       silenceMs,

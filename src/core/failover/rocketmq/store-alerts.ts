@@ -2,7 +2,7 @@
 
 import { isCritical } from '../../alerts/board.ts';
 import { aboutBrokerSet } from '../../alerts/subject.ts';
-import { DISK_FULL, faultText } from '../../primitives/broker-fault.ts';
+import { DISK_FULL, faultText, LOG_DAMAGED } from '../../primitives/broker-fault.ts';
 import { commandLine } from '../../primitives/command-line.ts';
 import { brokersText } from '../../primitives/figure-text.ts';
 import type { Instant } from '../../primitives/instant.ts';
@@ -27,7 +27,6 @@ const STALE_OFFSETS = { ageMs: 20_000, raiseMs: 10_000, clearMs: 60_000 } as con
 /** A running slave that has not caught up within this time is worth a warning. */
 const JOINS_WITHIN_MS = 60_000;
 
-const LOG_DAMAGED = 'logDamaged';
 /** A slave differs, and has reason to think that its master has the wrong copy. */
 const MASTER_DISPUTED = 'masterDisputed';
 /** The faults of a slave whose copy is not its master's. A former master may have a damaged log. */

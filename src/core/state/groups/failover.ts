@@ -467,7 +467,7 @@ const groupActivateSchema = z.strictObject({
 type GroupActivate = Replicated<typeof groupActivateSchema>;
 
 /** Whether a move for this reason starts the cool-down. Only automatic moves do. */
-function startsCooldown(reason: FencingReason): boolean {
+export function startsCooldown(reason: FencingReason): boolean {
   switch (reason) {
     case 'masterLost':
     case 'masterRestarted':

@@ -1,6 +1,6 @@
 /** Helpers for the commands of broker sets: look-ups, adding brokers, and common refusals. */
 import { type ClusterName, type GroupName, groupKey, type SiteName } from '../../primitives/identifiers.ts';
-import { LIMITS } from '../../primitives/limits.ts';
+import { BROKER_SET_DETECTION_MS, LIMITS } from '../../primitives/limits.ts';
 import { accepted, type Result, refused } from '../../primitives/refusal.ts';
 import { checkClusters } from '../clusters.ts';
 import { keptBrokerSettings } from '../earlier/rules.ts';
@@ -31,9 +31,6 @@ const highestMasterEpoch = (state: MetadataState, name: GroupName): number =>
     (highest, record) => (record.name === name ? Math.max(highest, record.masterEpoch) : highest),
     0,
   );
-
-/** The default detection time of a broker set. */
-const DETECTION_MS = 3_000;
 
 export function requireBrokerSet(state: MetadataState, name: GroupName): Result<BrokerSet> {
   const set = state.brokerSets.get(name);
@@ -87,7 +84,7 @@ export const newBrokerSet = (state: MetadataState, cluster: ClusterName, name: G
   policy: 'cross-idc',
   onShortage: 'degrade',
   degraded: false,
-  detectionMs: DETECTION_MS,
+  detectionMs: BROKER_SET_DETECTION_MS,
 });
 
 type BrokerClaim = {

@@ -2,6 +2,7 @@
 
 import { DEFAULT_CLUSTER } from '../../primitives/command-line.ts';
 import { type GroupKey, type GroupName, groupKey, type SiteName } from '../../primitives/identifiers.ts';
+import { BROKER_SET_DETECTION_MS } from '../../primitives/limits.ts';
 import { widestStop } from '../queries.ts';
 import { movableKey } from '../site-moves/drill-state.ts';
 import type { AutomaticStop, MetadataState } from '../state.ts';
@@ -199,3 +200,11 @@ export const dropsSlavesUnasked = (
 
 export const allHavePlugIn = ({ brokers }: BrokerSet): boolean =>
   [...brokers.values()].every(({ hasPlugIn }) => hasPlugIn);
+
+/** Whether a move of the set's master fails no send, because every broker holds and forwards its clients' requests. */
+export const allHandOver = ({ brokers }: BrokerSet): boolean =>
+  [...brokers.values()].every(({ address, handsOver }) => handsOver || address === '');
+
+/** Whether the set's master is replaced before its detection time once its host is gone. An operator's own time is kept. */
+export const hurriesWhenGone = (set: BrokerSet): boolean =>
+  set.detectionMs === BROKER_SET_DETECTION_MS && allHandOver(set);

@@ -132,6 +132,10 @@ const brokerSchema = z.strictObject({
   registerCheckCode: z.string().nullable(),
   /** Set if the broker's last heartbeat showed that pollux's plug-in runs in it, and guards its acknowledgements. */
   hasPlugIn: z.literal(true).optional(),
+  /** Set if that plug-in hands the master's role over: it holds sends for an election, forwards them, and takes forwarded ones. */
+  handsOver: z.literal(true).optional(),
+  /** Set while the broker may have a raised `transactionTimeOut`, which has to be restored by this time. */
+  checksSuspendedUntilWallMs: wallMsSchema.optional(),
   /** The broker's own `minInSyncReplicas` setting, if it is known. */
   minInSyncReplicas: countSchema.optional(),
   /** Absent until the broker's settings have been read. */
@@ -187,7 +191,7 @@ export const brokerSetSchema = z.strictObject({
   minInSyncReplicas: countSchema.optional(),
   /** The master's `inSyncReplicas`, if it waits for that many copies and not for its sync state set. At least 2. */
   fixedCopies: countSchema.optional(),
-  /** Set while writes are blocked, because the policy keeps a lost slave in the sync state set. */
+  /** Set while the leader finds that the master takes no writes, for a reason that this state does not show. */
   isBlocked: z.literal(true).optional(),
   floor: floorSchema.optional(),
   /**
@@ -212,6 +216,8 @@ export const electionReasonSchema = z.enum([
   'drill',
   /** A broker reported a master epoch above the one that pollux has committed. */
   'epochAhead',
+  /** The running master was being stopped, or could not go on. Only a master with `handsOver` is replaced for that. */
+  'handover',
 ]);
 export type ElectionReason = Replicated<typeof electionReasonSchema>;
 

@@ -177,6 +177,7 @@ const brokerSetNoteBrokerSchema = z.strictObject({
   name: groupNameSchema,
   brokerId: controllerIdSchema,
   hasPlugIn: z.literal(true).nullish(),
+  handsOver: z.literal(true).nullish(),
   minInSyncReplicas: countSchema.nullish(),
   settings: brokerSettingsSchema.optional(),
   gaps: recordedGapsSchema.nullish(),
@@ -188,6 +189,7 @@ function brokerSetNoteBroker(
     name,
     brokerId,
     hasPlugIn,
+    handsOver,
     minInSyncReplicas,
     settings,
     gaps,
@@ -199,13 +201,45 @@ function brokerSetNoteBroker(
   const broker = set.brokers.get(brokerId);
   if (broker === undefined)
     return refused('invalidReplicas', `${name} has no broker ${brokerId}.`, { field: 'brokerId' });
-  const noted = patched(broker, { hasPlugIn, minInSyncReplicas, settings, gaps });
+  const noted = patched(broker, { hasPlugIn, handsOver, minInSyncReplicas, settings, gaps });
   changeBrokerSet(store, { ...set, brokers: new Map(set.brokers).set(brokerId, noted) });
   return accepted(null);
 }
 
+/** Records that a node is about to suspend a broker's checks of transactions, or that this suspension has been undone. */
+const brokerSetNoteChecksSchema = z.strictObject({
+  type: z.literal('brokerSet.noteChecks'),
+  name: groupNameSchema,
+  brokerId: controllerIdSchema,
+  untilWallMs: wallMsSchema,
+  isSuspended: z.boolean(),
+});
+
+function brokerSetNoteChecks(
+  store: MutableMetadata,
+  { name, brokerId, untilWallMs, isSuspended }: Replicated<typeof brokerSetNoteChecksSchema>,
+): Result<null> {
+  const found = requireBrokerSet(store, name);
+  if (!found.ok) return found;
+  const set = found.value;
+  const broker = set.brokers.get(brokerId);
+  if (broker === undefined)
+    return refused('invalidReplicas', `${name} has no broker ${brokerId}.`, { field: 'brokerId' });
+  // A later suspension may have begun while the earlier one was being undone.
+  if (!isSuspended && broker.checksSuspendedUntilWallMs !== untilWallMs) return accepted(null);
+  const noted = patched(broker, { checksSuspendedUntilWallMs: isSuspended ? untilWallMs : null });
+  changeBrokerSet(store, { ...set, brokers: new Map(set.brokers).set(brokerId, noted) });
+  return accepted(null);
+}
+
+/** The feature level from which the tier records `handsOver` and suspended checks. */
+export const HANDOVER_LEVEL = 12;
+
 export const BROKER_COMMANDS = [
-  commandRule(brokerSetNoteBrokerSchema, brokerSetNoteBroker, 'nothing'),
+  commandRule(brokerSetNoteBrokerSchema, brokerSetNoteBroker, 'nothing', {
+    fields: { handsOver: HANDOVER_LEVEL },
+  }),
+  commandRule(brokerSetNoteChecksSchema, brokerSetNoteChecks, 'nothing', { command: HANDOVER_LEVEL }),
   commandRule(brokerSetRegisterBrokerSchema, brokerSetRegisterBroker, 'nothing'),
   commandRule(brokerSetApplyIdSchema, brokerSetApplyId, 'nothing'),
   commandRule(brokerSetCleanSchema, brokerSetClean, 'nothing'),

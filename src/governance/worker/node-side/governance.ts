@@ -133,7 +133,10 @@ export class Governance implements GovernancePort {
       standing: (known) => this.#standing(known),
       raisedIds: (names) => this.#raisedIds(names),
       watchedSets: () => this.#watchedSets(),
-      controlledBrokers: () => controlledBrokersOf(nodeApi.state()),
+      controlledBroker: (at) =>
+        controlledBrokersOf(nodeApi.state(), ({ address }) => address === at)[0] ?? null,
+      brokersWithSuspendedChecks: () =>
+        controlledBrokersOf(nodeApi.state(), (broker) => broker.checksSuspendedUntilWallMs !== undefined),
       setsToCompare: () => setsToCompareOf(nodeApi.state()),
       registeredBrokers: () =>
         [...nodeApi.state().registrations.values()].map(({ cluster, name, address }) => ({

@@ -5,7 +5,7 @@ import type { GroupKey } from '../../../core/primitives/identifiers.ts';
 import { keyParts } from '../../../core/primitives/identifiers.ts';
 import { compareText, sum } from '../../../core/primitives/lists.ts';
 import { idcOfSet } from '../../../core/state/rocketmq/broker-set-queries.ts';
-import type { NamedSet } from '../../../core/state/rocketmq/broker-set-state.ts';
+import type { Broker, NamedSet } from '../../../core/state/rocketmq/broker-set-state.ts';
 import { setsToSample } from '../../../core/state/rocketmq/kind-queries.ts';
 import type { MetadataState, Topic } from '../../../core/state/state.ts';
 import { type Catalog, managedGroupsOf, queueCountOn } from '../../brokers/streams/catalog.ts';
@@ -112,9 +112,17 @@ export function backlogOrderOf(
   return { query, last, holders, declarations: declarationsFor(state, holders) };
 }
 
-export function controlledBrokersOf(state: MetadataState): ControlledBroker[] {
-  return [...state.brokerSets.values()].flatMap(({ cluster, brokers }) =>
-    [...brokers.values()].flatMap(({ address }) => (address === '' ? [] : { cluster, address })),
+export function controlledBrokersOf(
+  state: MetadataState,
+  isWanted: (broker: Broker) => boolean,
+): ControlledBroker[] {
+  return [...state.brokerSets.values()].flatMap(({ cluster, name, master, brokers }) =>
+    [...brokers.values()].filter(isWanted).map((broker) => ({
+      ...broker,
+      cluster,
+      name,
+      actsAsMaster: broker.id === master || state.registrations.get(broker.address)?.brokerId === 0,
+    })),
   );
 }
 

@@ -21,7 +21,9 @@ public final class LosslessPlugIn extends AbstractPluginMessageStore {
 
   public LosslessPlugIn(MessageStorePluginContext context, MessageStore store) {
     super(context, store);
-    broker = Installation.begin(context, store, getClass());
+    Installation installation = Installation.begin(context, store, getClass());
+    broker = installation.broker;
+    RateLimitHook.forwardsSends = installation::forwardsSends;
   }
 
   /** The broker calls this method first, right after it has stored the wrapper and before it passes the store on. */

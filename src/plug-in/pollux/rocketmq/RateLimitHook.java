@@ -2,6 +2,7 @@ package pollux.rocketmq;
 
 import java.nio.ByteBuffer;
 import java.util.Map;
+import java.util.function.BooleanSupplier;
 import java.util.logging.Level;
 import java.util.logging.Logger;
 import org.apache.rocketmq.common.AbortProcessException;
@@ -52,6 +53,9 @@ public final class RateLimitHook implements RPCHook {
     }
   }
 
+  /** A send that a replaced master forwards counts at its successor. The broker creates this hook itself, so the field is static. */
+  static volatile BooleanSupplier forwardsSends = () -> false;
+
   private final RefusalCounts refusals = new RefusalCounts();
   private final BrokerShares shares = new BrokerShares(refusals);
   private volatile boolean hasFailed;
@@ -92,7 +96,7 @@ public final class RateLimitHook implements RPCHook {
     if (!hasShortNames && code != RequestCode.SEND_MESSAGE) return null;
     Map<String, String> header = request.getExtFields();
     String topic = header.get(hasShortNames ? "b" : "topic");
-    if (!shares.isLimited(topic)) return null;
+    if (!shares.isLimited(topic) || forwardsSends.getAsBoolean()) return null;
     String properties = header.getOrDefault(hasShortNames ? "i" : "properties", "");
     String group = header.get(hasShortNames ? "a" : "producerGroup");
     if (isPaced(properties, topic) || group.startsWith(BROKER_GROUP)) return null;

@@ -1,17 +1,20 @@
-/** What the nodes exchange with the plug-in of a broker (`src/plug-in`): its fields in heartbeats, and request 29003. */
+/** What the nodes exchange with the plug-in of a broker (`src/plug-in`): its fields in heartbeats, and requests 29003 and 29004. */
 import type { PlugInReport } from '../../../core/leader/messages.ts';
 import { splitAddress } from '../../../core/primitives/address.ts';
 import { groupName } from '../../../core/primitives/identifiers.ts';
 import { requiredMembersOf } from '../../../core/state/rocketmq/acknowledgements.ts';
-import { masterAddressesOf } from '../../../core/state/rocketmq/broker-set-queries.ts';
+import { hurriesWhenGone, masterAddressesOf } from '../../../core/state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerSet } from '../../../core/state/rocketmq/broker-set-state.ts';
+import { HANDOVER_LEVEL } from '../../../core/state/rocketmq/brokers.ts';
 import { REQUEST, RESPONSE } from '../../wire/codes.ts';
-import { encodeSyncStateSet, faultIn } from '../../wire/messages/broker.ts';
-import { failure, success } from '../answer.ts';
+import { encodeSyncStateSet, faultIn, isStopping } from '../../wire/messages/broker.ts';
+import { failure, SUCCESS, success } from '../answer.ts';
 import { propose, whileCurrent } from '../asking.ts';
 import { type BrokerAt, canonicalHost, controllerLinksOf } from '../broker-hosts.ts';
 import type { ListenerCommand, RemotingCall } from '../command.ts';
 import { flagIn, textIn, wholeIn } from '../names.ts';
+
+const REVISION_THAT_HANDS_OVER = 3;
 
 const isMarked = ({ request }: RemotingCall): boolean => flagIn(request.fields, 'polluxPlugIn') === true;
 
@@ -25,6 +28,7 @@ export function plugInReportIn(call: RemotingCall): PlugInReport {
   return {
     ...(untestedRelease !== undefined && { untestedRelease }),
     ...(fault !== null && { fault }),
+    ...(isStopping(fields) && { isStopping: true }),
     ...(isMarked(call) && !fields.has('polluxRevision') && { isOutdated: true }),
     ...(offsetsAgeMs !== null && offsetsAgeMs >= 0 && { offsetsAgeMs }),
     ...(unreadableMs !== null && unreadableMs >= 0 && { unreadableMs }),
@@ -40,11 +44,19 @@ export function notePlugIn(call: RemotingCall, { name }: BrokerSet, broker: Brok
   const { listener, request } = call;
   const hasPlugIn = isMarked(call);
   const minInSyncReplicas = Math.max(0, wholeIn(request.fields, 'minInSyncReplicas') ?? 0);
+  const handsOver =
+    hasPlugIn &&
+    (wholeIn(request.fields, 'polluxRevision') ?? 0) >= REVISION_THAT_HANDS_OVER &&
+    listener.nodeApi.state().featureLevel >= HANDOVER_LEVEL;
+  const isHandoverKnown = handsOver === (broker.handsOver === true);
   const isKnown = hasPlugIn
     ? broker.hasPlugIn === true && broker.minInSyncReplicas === minInSyncReplicas
     : broker.hasPlugIn === undefined;
-  if (isKnown || !listener.gate.isCurrent()) return null;
-  const facts = hasPlugIn ? { hasPlugIn, minInSyncReplicas } : { hasPlugIn: null, minInSyncReplicas: null };
+  if ((isKnown && isHandoverKnown) || !listener.gate.isCurrent()) return null;
+  const facts = {
+    ...(hasPlugIn ? { hasPlugIn, minInSyncReplicas } : { hasPlugIn: null, minInSyncReplicas: null }),
+    ...(!isHandoverKnown && { handsOver: handsOver || null }),
+  };
   return propose(listener, { type: 'brokerSet.noteBroker', name, brokerId: broker.id, ...facts });
 }
 
@@ -78,6 +90,25 @@ function admittedSlavesOf(
   return {
     admittedHosts: listOf((broker) => hosts.hostsOf(broker)),
     keyDigests: listOf((broker) => [hosts.keyDigestOf(broker) ?? []].flat()),
+  };
+}
+
+/** To whom a replaced master may forward, and whether a stopping one has reason to wait. */
+function handoverFactsOf(
+  { listener, request }: RemotingCall,
+  set: BrokerSet,
+): Record<string, string | boolean> {
+  const ids = [...set.brokers.values()].flatMap(({ id, handsOver }) => (handsOver ? id : []));
+  const successors = set.syncStateSet.flatMap((id) =>
+    id !== set.master && ids.includes(id) ? (set.brokers.get(id)?.address ?? []) : [],
+  );
+  // A master that has been replaced already has to wait until it is told of that.
+  const isReplaced = set.master !== null && set.master !== wholeIn(request.fields, 'brokerId');
+  return {
+    ...(successors.length > 0 && { successors: successors.join(',') }),
+    ...(ids.length > 0 && { brokersThatHandOver: ids.join(',') }),
+    ...(hurriesWhenGone(set) && set.brokers.size > 1 && { wantsPulses: true }),
+    ...(isStopping(request.fields) && { hasSuccessor: isReplaced || listener.nodeApi.canHandOver(set.name) }),
   };
 }
 
@@ -123,8 +154,26 @@ export const getReplicationState: ListenerCommand = {
       requiredMembers: requiredMembersOf(set, broker).join(','),
       ...slaveFactsOf(set),
       ...admittedSlavesOf(call, set),
+      ...handoverFactsOf(call, set),
       ...(set.uncleanEpoch !== undefined && { uncleanEpoch: true }),
     };
     return success(answer, encodeSyncStateSet(set));
   }),
+};
+
+/** 29004, one-way and ten times a second from a master's plug-in to every node. */
+export const pulse: ListenerCommand = {
+  code: REQUEST.pulse,
+  run: ({ listener: { nodeApi }, request: { fields } }) => {
+    const set = nodeApi.state().brokerSets.get(groupName(textIn(fields, 'brokerName')));
+    const address = set?.brokers.get(wholeIn(fields, 'brokerId') ?? 0)?.address;
+    if (set !== undefined && address !== undefined)
+      nodeApi.brokerHeard({
+        what: 'pulse',
+        cluster: set.cluster,
+        name: set.name,
+        address,
+      });
+    return SUCCESS;
+  },
 };

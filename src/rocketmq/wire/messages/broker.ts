@@ -55,6 +55,10 @@ export function faultIn(fields: ReadonlyMap<string, string>): BrokerFault | null
   return kind === '' ? null : { kind, detail: textOf('polluxFaultDetail') };
 }
 
+/** Whether the plug-in says that its broker has begun an orderly stop. */
+export const isStopping = (fields: ReadonlyMap<string, string>): boolean =>
+  fields.get('polluxStopping') === 'true';
+
 /**
  * The ids of the brokers that hold every acknowledged message, and the epoch of that list, which rises with each
  * change.

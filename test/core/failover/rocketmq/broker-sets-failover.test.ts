@@ -255,26 +255,20 @@ test('a stop holds the election and says so; lifted, it goes on', () => {
   world.judge();
 });
 
-test('a master that is silent right after an election is followed at once; the third such one is waited with, and that is said', () => {
+test('a master that is silent right after a failover is replaced a little later, and an alert says why', () => {
   const world = running();
-  const alerts = (): string[] =>
-    world.tier
-      .loop(world.leader)
-      .alerts()
-      .map(({ code }) => code);
-  for (const nth of [1, 2]) {
+  const freezeMaster = (): number => {
     const master = world.currentMaster;
     master.state = 'silent';
-    const tookMs = world.until(() => world.currentMaster !== master, `election ${nth}`, 10_000);
-    assert.ok(tookMs <= world.set.detectionMs + 2_000, `election ${nth} took ${tookMs} ms`);
+    const tookMs = world.until(() => world.currentMaster !== master, 'an election', 10_000);
     master.state = 'up';
-    world.until(() => world.isWhole(), 'whole', 20_000);
-  }
-  const third = world.currentMaster;
-  third.state = 'silent';
-  world.until(() => alerts().includes('coolingDown'), 'said', 8_000);
-  const tookMs = world.until(() => world.currentMaster !== third, 'the third', 60_000);
-  assert.ok(tookMs > 10_000, `${tookMs} ms`);
+    world.untilWhole();
+    return tookMs;
+  };
+  assert.ok(freezeMaster() <= world.set.detectionMs + 1_000);
+  const tookMs = freezeMaster();
+  assert.ok(tookMs > 4_000 && tookMs < 6_000, `${tookMs} ms`);
+  assert.ok(world.tier.alertEvents.some((line) => line.includes('coolingDown')));
   world.judge();
 });
 

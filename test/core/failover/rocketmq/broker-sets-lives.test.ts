@@ -9,12 +9,13 @@ import { BrokerTier } from './broker-tier.ts';
 import { DISK_FAULTS } from './disk-faults.ts';
 import { appendEpoch } from './epoch-file.ts';
 import { type FakeBroker, OBSTACLES } from './fake-brokers.ts';
-import { type Fault, live, silenceSlave } from './set-life.ts';
+import { type Fault, HANDOVER_FAULTS, live, silenceSlave } from './set-life.ts';
 import {
   BEFORE_5_4,
   blockOnShortage,
   COARSE_TICK_MS,
   FOUR,
+  HANDS_OVER,
   PLUG_IN,
   runningSet,
   STOCK,
@@ -74,6 +75,7 @@ function runLives(t: TestContext, { count, begin, judge = withSoundDisks, moreFa
   const totals = {
     lives: count,
     elections: 0,
+    handovers: 0,
     acknowledged: 0,
     livesWithLoss: 0,
     dropsByNodes: 0,
@@ -85,6 +87,7 @@ function runLives(t: TestContext, { count, begin, judge = withSoundDisks, moreFa
     try {
       totals.emptied += live(world, seed, moreFaults);
       judge(world);
+      totals.handovers += world.state.brokerSetHistory.filter(({ reason }) => reason === 'handover').length;
       if (world.lost().length > 0) totals.livesWithLoss += 1;
     } catch (error) {
       failures.push(`seed ${seed}: ${String(error)}`);
@@ -103,15 +106,20 @@ function runLives(t: TestContext, { count, begin, judge = withSoundDisks, moreFa
 }
 
 test('with the plug-in, every acknowledged message reaches the handlers, and no broker needs an operator', (t) => {
-  const { emptied } = runLives(t, { count: cases(3_000, 18), begin: (seed) => worldOf(PLUG_IN, seed) });
+  const { emptied, handovers } = runLives(t, {
+    count: cases(3_000, 18),
+    begin: (seed) => worldOf(HANDS_OVER, seed),
+    moreFaults: HANDOVER_FAULTS,
+  });
   assert.equal(emptied, 0);
+  assert.ok(handovers > 0);
 });
 
 test('nothing is lost with older and emptied disks, or with damaged logs', (t) => {
   const moreFaults = [...DISK_FAULTS, ...DISK_FAULTS, ...DISK_FAULTS];
   runLives(t, {
     count: cases(200, 8),
-    begin: (seed) => worldOf(PLUG_IN, seed),
+    begin: (seed) => worldOf(seed % 5 < 2 ? PLUG_IN : HANDS_OVER, seed),
     judge: losesNothing,
     moreFaults,
   });
@@ -147,7 +155,7 @@ test('nothing is lost while only some brokers have the plug-in', (t) => {
 });
 
 test('nothing is lost where no broker can be asked, also with rare heartbeats', (t) => {
-  const variants = [PLUG_IN, BEFORE_5_4].flatMap((traits) =>
+  const variants = [HANDS_OVER, BEFORE_5_4].flatMap((traits) =>
     Object.values(OBSTACLES).map((obstacle) => ({ ...traits, obstacle })),
   );
   const begin = (seed: number) =>

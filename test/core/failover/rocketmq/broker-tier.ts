@@ -20,11 +20,12 @@ import type { MetadataState } from '../../../../src/core/state/state.ts';
 import { foundedTier, type LoopHarness, PLACES } from '../../node/loop-harness.ts';
 import type { AlertJudge } from './alert-judge.ts';
 import { BrokerRequests } from './broker-requests.ts';
-import { CLUSTER, heartbeat, NAME } from './broker-signs.ts';
+import { CLUSTER, heartbeat, NAME, refOf } from './broker-signs.ts';
 import { CommittedElections } from './committed-elections.ts';
 import { FakeBroker, STEP_MS } from './fake-brokers.ts';
 import { FakeConsumer } from './fake-consumer.ts';
 import { replicate } from './fake-replication.ts';
+import { HostChecks } from './host-checks.ts';
 
 export const A = nodeName('pollux-a');
 export const B = nodeName('pollux-b');
@@ -35,6 +36,8 @@ export const IDC_B = siteName('idc-b');
 
 const REGISTRATION_MS = 30_000;
 const CHECK_MS = 1_000;
+/** A stopping slave exits after the first time, and a master that gets no successor after the second. */
+const STOP_MS = { slave: 1_000, master: 5_000 };
 
 const siteOf = (node: NodeName): SiteName => PLACES.find((place) => place.node === node)?.site ?? IDC_A;
 
@@ -59,6 +62,7 @@ export class BrokerTier {
   readonly #reigns = new Map<number, number>();
   readonly #disks = new CommittedElections();
   readonly #requests: BrokerRequests;
+  readonly #hostChecks: HostChecks;
   /** Two consumer groups, each with its one member in another IDC. */
   readonly #consumers = [new FakeConsumer(IDC_A), new FakeConsumer(IDC_B)];
   readonly #random;
@@ -80,7 +84,9 @@ export class BrokerTier {
       reaches: (broker, node) => this.#reaches(broker, node),
       someNode: (broker) => this.#someNode(broker),
     });
+    this.#hostChecks = new HostChecks(tier);
     tier.onEffect = (node, effect) => {
+      this.#hostChecks.note(node, effect);
       if (effect.kind === 'persist') this.#disks.written(node, effect.batch.entries);
       if (effect.kind === 'log') this.logged.push(`${node} ${effect.event}`);
     };
@@ -120,12 +126,19 @@ export class BrokerTier {
 
   /** Every broker has an id and a place, the first is master, and all are in sync. */
   begin(): this {
-    for (const { id, address, site, hasPlugIn, minInSyncReplicas } of this.brokers) {
+    for (const { id, address, site, hasPlugIn, handsOver, minInSyncReplicas } of this.brokers) {
       const name = { cluster: CLUSTER, name: NAME, brokerId: id, address, site };
       const registerCheckCode = `${address};${id}`;
       this.commit({ type: 'brokerSet.applyId', ...name, registerCheckCode });
       if (hasPlugIn)
-        this.commit({ type: 'brokerSet.noteBroker', name: NAME, brokerId: id, hasPlugIn, minInSyncReplicas });
+        this.commit({
+          type: 'brokerSet.noteBroker',
+          name: NAME,
+          brokerId: id,
+          hasPlugIn,
+          minInSyncReplicas,
+          ...(handsOver && { handsOver }),
+        });
     }
     const name = { cluster: CLUSTER, name: NAME, brokerId: 1 };
     const request = { kind: 'electMaster', ...name, designated: false, unsafe: false, by: 'broker' } as const;
@@ -215,6 +228,17 @@ export class BrokerTier {
     this.#hangUp(broker, NODES);
   }
 
+  /** SIGTERM. */
+  terminate(id: number): void {
+    const broker = this.broker(id);
+    if (broker.state !== 'up' || !broker.handsOver) {
+      this.kill(id);
+      return;
+    }
+    broker.stoppingMs ??= 0;
+    for (const node of NODES) this.#heartbeat(broker, node);
+  }
+
   /** Follows the remedy of the alert `brokerDiverged`. */
   restartEmpty(id: number): void {
     this.kill(id);
@@ -297,9 +321,11 @@ export class BrokerTier {
     this.#carryMessages();
     for (const broker of this.brokers) if (broker.state === 'up') this.#live(broker);
     this.#requests.deliver();
+    this.#hostChecks.step((address, node) => this.#hostAnswers(address, node));
     for (const broker of this.brokers) {
       for (const message of broker.acknowledged.splice(0)) this.acknowledged.add(message);
       broker.closedForMs = Math.max(0, broker.closedForMs - STEP_MS);
+      broker.holdsForMs = Math.max(0, broker.holdsForMs - STEP_MS);
       broker.ghostSteps =
         broker.role === 'master' && this.set.master !== broker.id ? broker.ghostSteps + 1 : 0;
       if (broker.role !== 'master') continue;
@@ -326,6 +352,8 @@ export class BrokerTier {
     const offsetMs = broker.id * STEP_MS;
     const isDue = (everyMs: number): boolean => (this.#steps * STEP_MS + offsetMs) % everyMs === 0;
     if (isDue(broker.heartbeatMs)) for (const node of NODES) this.#heartbeat(broker, node);
+    if (this.#exits(broker)) return;
+    if (broker.handsOver && broker.role === 'master') for (const node of NODES) this.#pulse(broker, node);
     if (isDue(broker.pollMs)) this.#requests.poll(broker);
     if (broker.role === 'fenced') return;
     const { hasNewRole } = broker;
@@ -333,6 +361,30 @@ export class BrokerTier {
     if (broker.registers && (hasNewRole || isDue(REGISTRATION_MS))) this.#requests.register(broker);
     if (broker.hasPlugIn && (hasNewRole || isDue(CHECK_MS))) this.#requests.askReplicationState(broker);
     if (broker.role === 'master' && isDue(CHECK_MS)) this.#requests.reportSyncStateSet(broker);
+  }
+
+  #exits(broker: FakeBroker): boolean {
+    if (broker.stoppingMs === null) return false;
+    broker.stoppingMs += STEP_MS;
+    const exits = broker.stoppingMs >= STOP_MS[broker.role === 'master' ? 'master' : 'slave'];
+    if (exits) this.kill(broker.id);
+    return exits;
+  }
+
+  #pulse(broker: FakeBroker, node: NodeName): void {
+    if (this.#reaches(broker, node) && !this.#isLost())
+      this.tier.input(node, { kind: 'broker', heard: { ...refOf(broker.id), what: 'pulse' } });
+  }
+
+  /** The kernel answers for a process that is paused or has ended. */
+  #hostAnswers(address: string, node: NodeName): boolean {
+    const broker = this.brokers.find((one) => one.address === address);
+    return (
+      broker !== undefined &&
+      broker.obstacle?.dead === undefined &&
+      this.#reaches(broker, node) &&
+      !this.#isLost()
+    );
   }
 
   #heartbeat(broker: FakeBroker, node: NodeName): void {
@@ -346,7 +398,11 @@ export class BrokerTier {
     const maxOffset = BigInt(broker.log.length);
     const confirmOffset = BigInt(broker.confirmOffset);
     const said = { epoch: broker.epochs.at(-1)?.epoch ?? 0, maxOffset, confirmOffset, zone: broker.site };
-    const plugIn = { ...broker.report, ...(broker.fault !== null && { fault: broker.fault }) };
+    const plugIn = {
+      ...broker.report,
+      ...(broker.fault !== null && { fault: broker.fault }),
+      ...(broker.stoppingMs !== null && { isStopping: true as const }),
+    };
     this.tier.input(node, { kind: 'broker', heard: heartbeat(broker.id, { channel, ...said, plugIn }) });
   }
 
@@ -377,6 +433,7 @@ export class BrokerTier {
   }
 
   #ask(address: string, ask: BrokerAsk, node: NodeName): RocketmqProbeAnswer | null {
+    if (ask.kind === 'checkHost') return null;
     this.asked.push(`${node} ${address} ${ask.kind}`);
     const broker = this.brokers.find((one) => one.address === address);
     const silent: RocketmqProbeAnswer = { kind: 'silent', waitedMs: 300 };

@@ -76,6 +76,13 @@ export class FakeBroker {
   follows: number | null = null;
   release: keyof typeof RELEASES = '5.3.4';
   hasPlugIn = false;
+  /** Its plug-in sends pulses, holds sends for an election, and announces a stop. */
+  handsOver = false;
+  /** How long ago it got SIGTERM, or null. */
+  stoppingMs: number | null = null;
+  holdsForMs = 0;
+  /** How often it has stepped down with a send in flight. */
+  brokenSends = 0;
   /** What its plug-in has found wrong with its store. Its master drops it, and does not take it back. */
   fault: BrokerFault | null = null;
   /** How long it has to be connected to its master until it has repaired that fault. */
@@ -154,6 +161,7 @@ export class FakeBroker {
   /** Answers a node's request. */
   answer(ask: BrokerAsk): RocketmqProbeAnswer | null {
     if (ask.kind === 'awaitCopy') return this.copy;
+    if (ask.kind === 'holdSends' && this.role === 'master') this.holdsForMs = ask.forMs;
     if (ask.kind === 'closeMaster') {
       if (this.closing?.kind !== 'refused') this.closedForMs = LIMITS.masterClosedMs;
       return this.closing;
@@ -176,6 +184,7 @@ export class FakeBroker {
         brokerId: this.role === 'master' ? 0 : this.id,
         brokerName: NAME,
         fault: this.fault,
+        ...(this.stoppingMs !== null && { isStopping: true }),
       };
     if (ask.kind === 'replicateFrom') this.learnAddress(ask.haAddress);
     if (ask.kind !== 'changeRole') return { kind: 'acknowledged' };
@@ -193,6 +202,7 @@ export class FakeBroker {
     this.masterEpoch = masterEpoch;
     this.follows = master;
     this.asked = null;
+    this.holdsForMs = 0;
     this.hasNewRole = true;
     if (master !== this.id) {
       this.role = 'slave';
@@ -210,6 +220,7 @@ export class FakeBroker {
   /** Without its slaves, a master newer than 5.3.3 is its whole sync state set, unless that names a broker that never connected. */
   #stepDown(): void {
     const waiting = this.#waiting.splice(0);
+    if (this.isBusy && this.holdsForMs <= 0) this.brokenSends += 1;
     if (this.hasPlugIn || RELEASES[this.release].stepsDownSafely || this.countedCopies !== null) return;
     if (this.ghostSteps > LIVE_STEPS && !this.syncStateSet.includes(0))
       this.acknowledged.push(...waiting.map(({ message }) => message));
@@ -238,7 +249,8 @@ export class FakeBroker {
 
   /** Stores a producer's message, unless the master refuses sends. The conditions are not checked again later. */
   send(message: string, nowMs: number): void {
-    if (this.closedForMs > 0 || this.syncStateSet.length < this.minInSyncReplicas) return;
+    if (this.closedForMs > 0 || this.holdsForMs > 0 || this.syncStateSet.length < this.minInSyncReplicas)
+      return;
     const required = this.hasPlugIn ? this.requiredMembers : [];
     if (required === null || (required.length > 0 && !required.some((id) => this.syncStateSet.includes(id))))
       return;
@@ -328,6 +340,8 @@ export class FakeBroker {
   restart(): void {
     this.state = 'up';
     this.role = 'fenced';
+    this.stoppingMs = null;
+    this.holdsForMs = 0;
     this.follows = null;
     this.asked = null;
     this.masterEpoch = 0;

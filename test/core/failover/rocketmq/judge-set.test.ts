@@ -36,6 +36,8 @@ function scenery() {
     context,
     evidenceStore,
     asks,
+    hosts: sets.hosts,
+    siteOf: () => null,
     reportProbe,
     onProbeResult: () => undefined,
   });

@@ -1,8 +1,6 @@
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import { cooldownLeftMs, noteElection } from '../../../../src/core/failover/rocketmq/records.ts';
-import { newSetRun } from '../../../../src/core/failover/rocketmq/set-context.ts';
-import { at, CLUSTER, NAME } from './broker-signs.ts';
+import { CLUSTER, NAME } from './broker-signs.ts';
 import { BrokerTier, IDC_A, IDC_B } from './broker-tier.ts';
 
 describe('set log', () => {
@@ -74,29 +72,5 @@ describe('set log', () => {
       .map(({ fields }) => fields['code']);
     assert.ok(codes.includes('fencedSyncStateSetEpoch'), codes.join());
     assert.ok(codes.includes('brokerNotAlive'), codes.join());
-  });
-});
-
-describe('set brakes', () => {
-  test('a master that is silent right after an election is followed at once, the third within a minute is waited with', () => {
-    const run = newSetRun(0);
-    noteElection(run, 'silence', at(1_000));
-    assert.equal(cooldownLeftMs(run, 'silence', at(1_001)), 0);
-    noteElection(run, 'silence', at(5_000));
-    assert.equal(cooldownLeftMs(run, 'silence', at(9_000)), 52_000);
-    assert.equal(cooldownLeftMs(run, 'silence', at(61_000)), 0);
-    noteElection(run, 'silence', at(61_000));
-    assert.equal(cooldownLeftMs(run, 'silence', at(62_000)), 3_000, 'two of the last minute count');
-  });
-
-  test('a process that ended and an IDC that nobody hears are waited with never, and count for nothing', () => {
-    const run = newSetRun(0);
-    for (const ms of [1, 2, 3]) noteElection(run, 'silence', at(ms));
-    assert.equal(cooldownLeftMs(run, 'processEnded', at(4)), 0);
-    assert.equal(cooldownLeftMs(run, 'siteLost', at(4)), 0);
-    const calm = newSetRun(0);
-    for (const ms of [1, 2, 3]) noteElection(calm, 'processEnded', at(ms));
-    for (const ms of [1, 2, 3]) noteElection(calm, null, at(ms));
-    assert.equal(cooldownLeftMs(calm, 'silence', at(4)), 0);
   });
 });

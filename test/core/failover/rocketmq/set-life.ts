@@ -69,6 +69,34 @@ export function silenceSlave(world: BrokerTier, seed: number): void {
   world.run(SLAVE_DROPPED_MS);
 }
 
+/** The master's host is cut off from all nodes, for a moment or until the next repair. Its slaves still reach it. */
+const loseMasterHost: Fault = (world, pick) => {
+  const { unreachableFrom } = masterOf(world);
+  for (const node of NODES) unreachableFrom.add(node);
+  const forMs = pick([400, 700, 900, null]);
+  if (forMs === null) return;
+  world.run(forMs);
+  unreachableFrom.clear();
+};
+
+/** Another fault hits the handover at one of its steps. */
+const terminateMaster: Fault = (world, pick) => {
+  world.terminate(masterOf(world).id);
+  if (pick([true, false])) return;
+  world.run(pick([0, 100]));
+  pick(FAULTS)(world, pick);
+};
+
+/** The faults that matter only to brokers with `handsOver`. */
+export const HANDOVER_FAULTS: readonly Fault[] = [
+  (world, pick) => world.terminate(pick(world.brokers).id),
+  (world) => world.brokers.map(({ id }) => world.terminate(id)),
+  terminateMaster,
+  terminateMaster,
+  loseMasterHost,
+  loseMasterHost,
+];
+
 const FAULTS: readonly Fault[] = [
   (world, pick) => world.kill(pick(world.brokers).id),
   (world) => world.kill(masterOf(world).id),
@@ -116,6 +144,8 @@ function comeToRest(world: BrokerTier): number {
       emptied.add(id);
       world.restartEmpty(id);
     }
+    for (const broker of world.brokers) if (broker.state === 'down') broker.restart();
+    if (world.brokers.some(({ stoppingMs }) => stoppingMs !== null)) return false;
     if (world.tier.leader() === null || !world.isWhole()) return false;
     return world.acknowledged.has(world.currentMaster.log.at(-1) ?? '');
   };

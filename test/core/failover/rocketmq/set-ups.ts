@@ -16,6 +16,7 @@ export const STOCK = {
   noticesSilence: false,
 } as const;
 export const PLUG_IN = { registers: true, release: '5.5.0', minInSyncReplicas: 1, hasPlugIn: true } as const;
+export const HANDS_OVER = { ...PLUG_IN, handsOver: true } as const;
 
 /** Ticks of this length keep a seed cheap. They are still well below every timeout of the nodes. */
 export const COARSE_TICK_MS = 50;

@@ -153,6 +153,8 @@ function commandOf(state: MetadataState, intent: Intent, step: number): BrokerSe
     default: {
       const topic = TOPICS[amount % 4] ?? 'TopicA';
       if (amount % 5 === 0) return { ...everyBrokerSetCommand['registration.noteLeftOut'], name };
+      if (amount % 5 === 2)
+        return { ...everyBrokerSetCommand['brokerSet.noteChecks'], name, isSuspended: amount % 2 === 0 };
       if (amount % 5 === 1) return { type: 'registration.dropTopics', name, address, topics: [topic] };
       return { type: 'naming.deleteTopic', topic, cluster };
     }

@@ -221,7 +221,7 @@ describe('heartbeat', () => {
       broker.heartbeat(1, { maxOffset: '9223372036854775000', epoch: 7, heartbeatTimeoutMills: 3_000 });
       await served();
       assert.equal(node.heard.length, 1);
-      const { channel, ...heard } = node.heard[0] ?? assert.fail();
+      const { channel, ...heard } = node.heard.find((one) => one.what !== 'pulse') ?? assert.fail();
       assert.ok(channel > 0);
       assert.deepEqual(heard, {
         cluster: 'C',

@@ -215,6 +215,17 @@ function reasonFor(context: Context, group: BrokerGroup, master: Replica): 'mast
   return seen !== null && seen !== masterIncarnation(group) ? 'masterRestarted' : 'masterLost';
 }
 
+function masterSilentMs(
+  context: Context,
+  group: BrokerGroup,
+  run: GroupRun,
+  master: Replica,
+  now: Instant,
+): number {
+  const heardAtMs = context.evidenceStore.of({ group: group.key, replica: master.id })?.heardAtMs ?? 0;
+  return now.monotonicMs - Math.max(heardAtMs, run.phaseSinceMs);
+}
+
 type Left = Pick<Noted, 'candidates' | 'predictedLossBytes'> & {
   readonly outcome: LeftAlone;
   readonly message: string;
@@ -294,7 +305,7 @@ function predictPromotion(
     stopped ??
     closedBrake(context.state(), group, prediction.provable ? prediction.furthest : resuming, reason) ??
     (prediction.provable ? barredBrake(context, group, prediction.members, now) : null) ??
-    cooldownBrake(group, run, confirmed, now);
+    cooldownBrake(context.state(), group, confirmed, masterSilentMs(context, group, run, master, now), now);
   if (brake !== null) {
     waitFor({ ...brake, candidates, predictedLossBytes: null });
     return;

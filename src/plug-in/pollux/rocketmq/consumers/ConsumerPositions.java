@@ -3,12 +3,10 @@ package pollux.rocketmq.consumers;
 import io.netty.channel.ChannelHandlerContext;
 import java.util.OptionalLong;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.RejectedExecutionException;
 import java.util.concurrent.Semaphore;
 import org.apache.rocketmq.broker.BrokerController;
 import org.apache.rocketmq.common.MixAll;
 import org.apache.rocketmq.common.sysflag.PullSysFlag;
-import org.apache.rocketmq.remoting.netty.RequestTask;
 import org.apache.rocketmq.remoting.protocol.RemotingCommand;
 import org.apache.rocketmq.remoting.protocol.RequestCode;
 import org.apache.rocketmq.remoting.protocol.ResponseCode;
@@ -104,7 +102,7 @@ public final class ConsumerPositions {
   /** Consumers commit without asking for an answer. An operator's tool asks for one, and may set any offset. */
   private RemotingCommand commit(ChannelHandlerContext connection, RemotingCommand request, Processors.Stock stock) throws Exception {
     MasterEpoch epoch = role.masterEpoch();
-    ConsumerRequest commit = epoch == null || !ClientLibrary.awaitsNoAnswerToCommit(request) ? null : ConsumerRequest.of(broker, request);
+    ConsumerRequest commit = epoch == null || ClientLibrary.awaitsAnswer(request) ? null : ConsumerRequest.of(broker, request);
     if (commit == null || commit.queueId < 0) return stock.processor.processRequest(connection, request);
     if (!epoch.cleanlinessKnown.isDone() && defer(epoch.cleanlinessKnown, connection, request, stock, this::commit)) return null;
     GroupQueue queue = new RequestedQueue(commit, store, epoch);
@@ -132,22 +130,9 @@ public final class ConsumerPositions {
   private boolean defer(
       CompletableFuture<?> event, ChannelHandlerContext connection, RemotingCommand request, Processors.Stock stock, Processors.Interceptor then) {
     if (!deferrals.tryAcquire()) return false;
-    HeldAnswer held = new HeldAnswer(connection, request);
-    Runnable resumed = () -> {
-      try {
-        RemotingCommand answer = then.intercept(connection, request, stock);
-        if (answer != null) held.send(answer);
-      } catch (Exception failure) {
-        held.refuse("The request has failed: " + failure);
-      }
-    };
     event.thenRun(() -> {
       deferrals.release();
-      try {
-        stock.threads.submit(new RequestTask(resumed, connection.channel(), request));
-      } catch (RejectedExecutionException overloaded) {
-        held.refuse("The broker is overloaded.");
-      }
+      Processors.resume(connection, request, stock, then);
     });
     return true;
   }

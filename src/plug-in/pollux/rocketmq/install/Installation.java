@@ -7,6 +7,7 @@ import java.util.Map;
 import org.apache.rocketmq.broker.BrokerController;
 import org.apache.rocketmq.broker.plugin.BrokerAttachedPlugin;
 import org.apache.rocketmq.remoting.RPCHook;
+import org.apache.rocketmq.remoting.RemotingClient;
 import org.apache.rocketmq.remoting.netty.NettyRemotingClient;
 import org.apache.rocketmq.store.DefaultMessageStore;
 import org.apache.rocketmq.store.MessageStore;
@@ -23,6 +24,7 @@ import pollux.rocketmq.consumers.ConsumerPositions;
 import pollux.rocketmq.consumers.GroupMembers;
 import pollux.rocketmq.consumers.OffsetQueries;
 import pollux.rocketmq.consumers.RefusedRetries;
+import pollux.rocketmq.handover.Handover;
 import pollux.rocketmq.membership.SlaveConnections;
 import pollux.rocketmq.metadata.AclEdits;
 import pollux.rocketmq.metadata.AclFeed;
@@ -58,10 +60,11 @@ import pollux.rocketmq.timers.Timers;
  * <p>Invariant: a broker that names the plug-in runs with all of it, or does not start.
  */
 public final class Installation implements BrokerAttachedPlugin {
-  private final BrokerController broker;
+  public final BrokerController broker;
   private final MessageStore store;
   private final WriteGate gate = new WriteGate();
   private final ClientSends clientSends = new ClientSends();
+  private final SlaveConnections slaves = new SlaveConnections();
   private final BrokerStore brokerStore;
   private final Timers timers;
   private final ConsentHAService replication;
@@ -73,7 +76,9 @@ public final class Installation implements BrokerAttachedPlugin {
   private final TopicDeletion topicDeletion;
   private final StatusReport status;
   private final Recovery recovery;
+  private RemotingClient client;
   private ControllerLink link;
+  private volatile Handover handover;
   private boolean interceptsRequests;
 
   private Installation(BrokerController broker, MessageStore store) throws IOException {
@@ -83,7 +88,6 @@ public final class Installation implements BrokerAttachedPlugin {
     LogTail tail = new LogTail(stockStore, () -> PrivateFields.dispatcherOf(stockStore));
     brokerStore = new BrokerStore(stockStore, tail, broker.getTopicConfigManager().getTopicConfigTable(), this::onTopicCleared);
     OwnFault fault = new OwnFault(Paths.get(store.getMessageStoreConfig().getStorePathRootDir()));
-    SlaveConnections slaves = new SlaveConnections();
     timers = new Timers(broker, brokerStore);
     acl = BrokerAcl.of(broker);
     replication = new ConsentHAService(broker, slaves, gate, brokerStore, fault, clientSends, timers, acl);
@@ -97,13 +101,18 @@ public final class Installation implements BrokerAttachedPlugin {
     recovery = new Recovery(stockStore, brokerStore.queues);
   }
 
+  /** Whether the broker is a replaced master that forwards its clients' sends. */
+  public boolean forwardsSends() {
+    return handover != null && handover.forwardsSends();
+  }
+
   private void onTopicCleared(String topic) {
     Following following = replication.following();
     if (following != null) following.offsets.forgetTopic(topic);
   }
 
-  /** The first step, while the broker builds its store. Returns that broker. */
-  public static BrokerController begin(MessageStorePluginContext context, MessageStore store, Class<?> plugIn) {
+  /** The first step, while the broker builds its store. */
+  public static Installation begin(MessageStorePluginContext context, MessageStore store, Class<?> plugIn) {
     try {
       Requirements.checkShape(Installation.class);
       BrokerController broker = PrivateFields.brokerOf(context);
@@ -114,7 +123,7 @@ public final class Installation implements BrokerAttachedPlugin {
       Installation installation = new Installation(broker, store);
       PrivateFields.setHaService(store.getCommitLog().getMessageStore(), installation.replication);
       broker.getBrokerAttachedPlugins().add(installation);
-      return broker;
+      return installation;
     } catch (LinkageError missing) {
       throw Requirements.unfitRelease(missing.getClass() == LinkageError.class ? missing.getMessage() : missing.toString());
     } catch (IOException failure) {
@@ -134,7 +143,8 @@ public final class Installation implements BrokerAttachedPlugin {
       throw Requirements.unfitRelease("the broker builds its store in another order");
     }
     broker.getReplicasManager().shutdown();
-    PrivateFields.setReplicasManager(broker, new FencingReplicasManager(broker, replication, this::interceptRequests));
+    connectToPeers();
+    PrivateFields.setReplicasManager(broker, new FencingReplicasManager(broker, replication, handover, this::interceptRequests));
 
     DiskRoom diskRoom = new DiskRoom(store, replication, clientSends);
     Redeliveries redeliveries = new Redeliveries(broker, gate, diskRoom);
@@ -143,12 +153,20 @@ public final class Installation implements BrokerAttachedPlugin {
     timers.install(replication, diskRoom::wouldLose);
     ServiceThreads.checkNames(broker);
     addPutHooks(redeliveries, diskRoom);
+    return true;
+  }
 
+  /** The plug-in has connections of its own, because a timeout closes a connection with all other requests on it. */
+  private void connectToPeers() {
     List<RPCHook> requestHooks = ((NettyRemotingClient) broker.getBrokerOuterAPI().getRemotingClient()).getRPCHook();
-    link = new ControllerLink(broker, replication, requestHooks);
+    client = new NettyRemotingClient(broker.getNettyClientConfig());
+    // These hooks sign a request with the broker's account.
+    requestHooks.forEach(client::registerRPCHook);
+    link = new ControllerLink(broker, replication, client);
+    handover = new Handover(broker, replication, link, slaves.hosts, client);
+    handover.delayStop(requestHooks);
     // The marks come first, because a later hook signs the request with all its fields.
     requestHooks.add(0, new RequestMarks(broker.getMessageStoreConfig(), status));
-    return true;
   }
 
   /** The store runs its hooks in the order of this list, and the first refusal ends the write. RocketMQ's own hooks are in it already. */
@@ -181,6 +199,7 @@ public final class Installation implements BrokerAttachedPlugin {
     new RollbackCheck(broker).install();
     clientSends.installIn(broker);
     status.installIn(broker);
+    handover.interceptRequests();
     interceptsRequests = true;
   }
 
@@ -189,13 +208,18 @@ public final class Installation implements BrokerAttachedPlugin {
     if (!interceptsRequests) throw Requirements.unfitRelease("the broker starts its services in another order");
     offsets.start();
     comparison.start();
+    client.start();
     link.start();
     BrokerLog.LOG.info("pollux: the plug-in runs. As a master, this broker drops a slave only with the controller's consent.");
   }
 
   @Override
   public void shutdown() {
-    if (link != null) link.shutdown();
+    if (handover != null) {
+      handover.shutdown();
+      link.shutdown();
+      client.shutdown();
+    }
     offsets.shutdown();
     metadata.shutdown();
     aclFeed.shutdown();

@@ -45,6 +45,10 @@ public final class MasterEpoch {
     membership = new Membership(brokerId, logEnd, store::setConfirmOffset, lacksMembers);
   }
 
+  public long ageMs() {
+    return Clock.monotonicMs() - beganMs;
+  }
+
   /** Whether the master's log may lack messages that consumers have read, as after an unsafe election or a recovery. */
   public boolean isUnclean() {
     return isUnclean;
@@ -121,7 +125,7 @@ public final class MasterEpoch {
     membership.checkLag(Clock.monotonicMs(), store.getMessageStoreConfig().getHaMaxTimeSlaveNotCatchup());
     answerSends();
     answersToSlaves.keySet().forEach(this::answerSlave);
-    if (Clock.monotonicMs() - beganMs > NODES_ANSWER_WITHIN_MS) cleanlinessKnown.complete(null);
+    if (ageMs() > NODES_ANSWER_WITHIN_MS) cleanlinessKnown.complete(null);
   }
 
   public void end() {

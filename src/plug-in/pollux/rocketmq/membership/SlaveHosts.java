@@ -73,11 +73,15 @@ public final class SlaveHosts {
     return admitsEveryHost || isHostOf(slaveId, host);
   }
 
+  public synchronized boolean isKeyOf(long slaveId, String key) {
+    String digest = SlaveKey.digestOf(key);
+    return brokers.contains(slaveId)
+        && answers.values().stream().anyMatch(answer -> answer.keyDigests.getOrDefault(slaveId, Collections.emptySet()).contains(digest));
+  }
+
   /** Admits the host as this slave's if the key is that slave's. */
   public synchronized void prove(long slaveId, InetAddress host, String key) {
-    if (!brokers.contains(slaveId) || isHostOf(slaveId, host)) return;
-    String digest = SlaveKey.digestOf(key);
-    if (answers.values().stream().noneMatch(answer -> answer.keyDigests.getOrDefault(slaveId, Collections.emptySet()).contains(digest))) return;
+    if (isHostOf(slaveId, host) || !isKeyOf(slaveId, key)) return;
     Set<InetAddress> hosts = provenHosts.computeIfAbsent(slaveId, unused -> new LinkedHashSet<>());
     if (hosts.size() >= PROVEN_HOSTS_PER_SLAVE) hosts.remove(hosts.iterator().next());
     hosts.add(host);

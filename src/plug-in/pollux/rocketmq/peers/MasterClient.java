@@ -11,7 +11,7 @@ import pollux.rocketmq.membership.SlaveKey;
  * master's ACL applies to it as usual.
  */
 public final class MasterClient {
-  static final String SLAVE_ID = "polluxSlaveId";
+  public static final String SLAVE_ID = "polluxSlaveId";
 
   public final String address;
   private final BrokerController broker;
@@ -29,6 +29,10 @@ public final class MasterClient {
   }
 
   public RemotingCommand newRequest(int code) {
+    return newRequest(code, slaveId);
+  }
+
+  public static RemotingCommand newRequest(int code, long slaveId) {
     RemotingCommand request = RemotingCommand.createRequestCommand(code, null);
     request.addExtField(SLAVE_ID, String.valueOf(slaveId));
     request.addExtField(SlaveKey.FIELD, SlaveKey.OWN);

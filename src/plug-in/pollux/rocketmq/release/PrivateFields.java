@@ -1,13 +1,20 @@
 package pollux.rocketmq.release;
 
+import com.github.benmanes.caffeine.cache.Cache;
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;
 import java.lang.reflect.Modifier;
+import java.nio.channels.Selector;
+import java.util.Collection;
+import java.util.List;
 import java.util.Map;
+import java.util.stream.Collectors;
 import org.apache.rocketmq.broker.BrokerController;
 import org.apache.rocketmq.broker.controller.ReplicasManager;
 import org.apache.rocketmq.broker.failover.EscapeBridge;
 import org.apache.rocketmq.broker.longpolling.NotifyMessageArrivingListener;
+import org.apache.rocketmq.broker.longpolling.PopLongPollingService;
+import org.apache.rocketmq.broker.longpolling.PopRequest;
 import org.apache.rocketmq.broker.longpolling.PullRequestHoldService;
 import org.apache.rocketmq.broker.offset.ConsumerOffsetManager;
 import org.apache.rocketmq.broker.processor.PopMessageProcessor;
@@ -70,6 +77,9 @@ public final class PrivateFields {
       checkField(ConsumerOffsetManager.class, "resetOffsetTable", Map.class);
       checkField(TimerMessageStore.class, "currQueueOffset", long.class);
       checkField(TimerMessageStore.class, "shouldStartTime", long.class);
+      checkField(AutoSwitchHAClient.class, "selector", Selector.class);
+      checkField(AutoSwitchHAClient.class, "lastWriteTimestamp", long.class);
+      field(PopLongPollingService.class, "pollingMap");
       initOffsetMethod();
       removeOffsetsMethod();
     } catch (ReflectiveOperationException missing) {
@@ -85,6 +95,23 @@ public final class PrivateFields {
 
   public static void setHaClient(AutoSwitchHAService service, AutoSwitchHAClient client) {
     write(AutoSwitchHAService.class, "haClient", service, client);
+  }
+
+  /** The selector in which a slave waits for its master's data. */
+  public static Selector selectorOf(AutoSwitchHAClient client) {
+    return (Selector) read(AutoSwitchHAClient.class, "selector", client);
+  }
+
+  /** The wall-clock time from which a slave counts until it has to report its offset again. */
+  public static void setLastReportTime(AutoSwitchHAClient client, long timeMs) {
+    write(AutoSwitchHAClient.class, "lastWriteTimestamp", client, timeMs);
+  }
+
+  /** The POP requests that wait for messages. Their table is a map in older releases, and one of Caffeine's caches in newer ones. */
+  public static List<PopRequest> waitingPopsOf(PopMessageProcessor processor) {
+    Object table = read(PopLongPollingService.class, "pollingMap", processor.getPopLongPollingService());
+    Map<?, ?> byQueue = table instanceof Map ? (Map<?, ?>) table : ((Cache<?, ?>) table).asMap();
+    return byQueue.values().stream().flatMap(pops -> ((Collection<?>) pops).stream()).map(PopRequest.class::cast).collect(Collectors.toList());
   }
 
   public static void setReviveOffset(PopReviveService service, long offset) {

@@ -27,7 +27,7 @@ public enum ClientLibrary {
   }
 
   /** Go does not mark a one-way request as such, but it never waits for the answer to a commit. */
-  public static boolean awaitsNoAnswerToCommit(RemotingCommand commit) {
-    return commit.isOnewayRPC() || of(commit) == GO;
+  public static boolean awaitsAnswer(RemotingCommand request) {
+    return !request.isOnewayRPC() && !(request.getCode() == RequestCode.UPDATE_CONSUMER_OFFSET && of(request) == GO);
   }
 }

@@ -2,10 +2,12 @@ package pollux.rocketmq.requests;
 
 import io.netty.channel.ChannelHandlerContext;
 import java.util.concurrent.ExecutorService;
+import java.util.concurrent.RejectedExecutionException;
 import org.apache.rocketmq.broker.BrokerController;
 import org.apache.rocketmq.common.Pair;
 import org.apache.rocketmq.remoting.RemotingServer;
 import org.apache.rocketmq.remoting.netty.NettyRequestProcessor;
+import org.apache.rocketmq.remoting.netty.RequestTask;
 import org.apache.rocketmq.remoting.protocol.RemotingCommand;
 
 /** Puts code of the plug-in in front of the broker's processors. The broker's ACL has checked a request before that code runs. */
@@ -38,6 +40,24 @@ public final class Processors {
     for (int code : codes) {
       intercept(broker.getRemotingServer(), interceptor, code);
       intercept(broker.getFastRemotingServer(), interceptor, code);
+    }
+  }
+
+  /** Runs {@code then} on the threads of a request that has waited, and sends its answer. */
+  public static void resume(ChannelHandlerContext connection, RemotingCommand request, Stock stock, Interceptor then) {
+    HeldAnswer held = new HeldAnswer(connection, request);
+    Runnable resumed = () -> {
+      try {
+        RemotingCommand answer = then.intercept(connection, request, stock);
+        if (answer != null) held.send(answer);
+      } catch (Exception failure) {
+        held.refuse("The request has failed: " + failure);
+      }
+    };
+    try {
+      stock.threads.submit(new RequestTask(resumed, connection.channel(), request));
+    } catch (RejectedExecutionException overloaded) {
+      held.refuse("The broker is overloaded.");
     }
   }
 

@@ -48,6 +48,8 @@ public final class ConsentHAService extends AutoSwitchHAService implements Role 
   private static final int ADMITS_SEND = Integer.MAX_VALUE;
   /** A promotion or a stop waits for RocksDB to write the consume queues' last entries, until this long after the last dispatch. */
   private static final long QUEUED_WITHIN_MS = 5_000;
+  private static final long DISPATCH_WITHIN_MS = 100;
+  private static final long PROMOTED_WITHIN_MS = 500;
   private static final String HOLE_IN_LOG = "pollux: a write to the commit log has failed, probably because the disk is full. "
       + "This master confirms no further message. Stop the broker, make room on the disk, and start it again.";
   private static final String NOT_ERASED = "pollux: the incomplete last message of the log could not be erased.";
@@ -70,7 +72,11 @@ public final class ConsentHAService extends AutoSwitchHAService implements Role 
   private volatile GuardedHAClient client;
   /** Null while this broker is no slave. */
   private volatile Following following;
+  /** Set during the whole change to the master's role, and {@link #isBeingPromoted} only during RocketMQ's part of it. */
+  private volatile boolean isTakingOver;
   private volatile boolean isBeingPromoted;
+  private volatile boolean isStopping;
+  private volatile boolean hasLeft;
   /** Writes need one of these brokers as a member, unless the set is empty. Null until a controller has answered. */
   private volatile Set<Long> requiredMembers;
 
@@ -98,6 +104,38 @@ public final class ConsentHAService extends AutoSwitchHAService implements Role 
   @OwnMethod
   public MasterEpoch masterEpoch() {
     return epoch;
+  }
+
+  @Override
+  @OwnMethod
+  public boolean isStopping() {
+    return isStopping;
+  }
+
+  @OwnMethod
+  public void announceStop() {
+    isStopping = true;
+  }
+
+  /**
+   * Ends a stopping slave's replication for good, before its store closes. A closed store refuses the master's data, which would
+   * hold up the master's sends. It also reads nothing, so the next handshake would take the log's end for broken and remove it.
+   */
+  @OwnMethod
+  public void leave() {
+    hasLeft = true;
+    GuardedHAClient replicating = client;
+    if (replicating != null) replicating.disconnect();
+  }
+
+  @OwnMethod
+  public boolean isTakingOver() {
+    return isTakingOver;
+  }
+
+  @OwnMethod
+  public boolean hasBeenSlave() {
+    return client != null;
   }
 
   boolean knowsPolicy() {
@@ -142,11 +180,22 @@ public final class ConsentHAService extends AutoSwitchHAService implements Role 
 
   @Override
   public boolean changeToMaster(int masterEpoch) {
+    isTakingOver = true;
+    try {
+      return takeOver(masterEpoch);
+    } finally {
+      isTakingOver = false;
+    }
+  }
+
+  private boolean takeOver(int masterEpoch) {
     // RocketMQ truncates an incomplete last message only if the confirm offset lies beyond the dispatched messages.
     // The old master lowers that offset with each transfer, so replication has to stop before the offset is set.
     stopReplicating();
     removeInvalidTail();
     defaultMessageStore.setConfirmOffset(defaultMessageStore.getMaxPhyOffset());
+    // RocketMQ waits for its dispatcher too, but in steps of 100 ms.
+    Clock.waitWhile(() -> brokerStore.awaitsDispatchAt(brokerStore.dispatchedUpTo()), DISPATCH_WITHIN_MS);
     isBeingPromoted = true;
     try {
       if (!super.changeToMaster(masterEpoch)) return false;
@@ -242,7 +291,7 @@ public final class ConsentHAService extends AutoSwitchHAService implements Role 
     stopReplicating();
     epochFile.dropLostEpochs();
     try {
-      if (client == null) client = new GuardedHAClient(this, epochFile, slaveId, brokerStore);
+      if (client == null) client = new GuardedHAClient(this, epochFile, slaveId, brokerStore, () -> hasLeft);
     } catch (IOException failure) {
       BrokerLog.LOG.error("pollux: this broker cannot become a slave.", failure);
       return false;
@@ -280,6 +329,8 @@ public final class ConsentHAService extends AutoSwitchHAService implements Role 
 
     @Override
     protected HAConnection createConnection(SocketChannel socket) throws IOException {
+      // A slave can be told of an election before its new master.
+      Clock.waitWhile(() -> epoch == null, PROMOTED_WITHIN_MS);
       if (epoch == null) throw new IOException("pollux: a slave has to try again, because this broker is not the master.");
       InetAddress host = socket.socket().getInetAddress();
       if (!slaves.hosts.admits(SlaveHosts.ANY_SLAVE, host)) {
@@ -342,7 +393,8 @@ public final class ConsentHAService extends AutoSwitchHAService implements Role 
     return clientSends.isOwnMessage() ? ADMITS_SEND : countedMembers();
   }
 
-  private boolean lacksMembers() {
+  @OwnMethod
+  public boolean lacksMembers() {
     return countedMembers() < defaultMessageStore.getMessageStoreConfig().getMinInSyncReplicas();
   }
 

@@ -2,9 +2,11 @@ package pollux.rocketmq.role;
 
 import java.net.UnknownHostException;
 import java.util.ArrayList;
+import java.util.Arrays;
 import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
@@ -12,9 +14,7 @@ import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
 import org.apache.rocketmq.broker.BrokerController;
 import org.apache.rocketmq.common.ThreadFactoryImpl;
-import org.apache.rocketmq.remoting.RPCHook;
 import org.apache.rocketmq.remoting.RemotingClient;
-import org.apache.rocketmq.remoting.netty.NettyRemotingClient;
 import org.apache.rocketmq.remoting.protocol.RemotingCommand;
 import org.apache.rocketmq.remoting.protocol.RemotingSerializable;
 import org.apache.rocketmq.remoting.protocol.RequestCode;
@@ -31,11 +31,12 @@ import pollux.rocketmq.support.Clock;
 /**
  * Polls all nodes independently, and sends a master's proposals to a node that answers. The broker itself talks to one
  * controller, and needs several timeouts to replace a lost one. Sends would wait for all that time.
- *
- * <p>The link has connections of its own, because a timeout closes a connection with all other requests on it.
  */
 public final class ControllerLink {
   private static final int GET_REPLICATION_STATE = 29_003;
+  private static final int PULSE = 29_004;
+  /** A node that misses a master's pulse checks at once whether its host is still there. */
+  private static final long PULSE_PERIOD_MS = 100;
   private static final long TICK_MS = 50;
   private static final long POLL_PERIOD_MS = 1_000;
   /** The period while the broker cannot take writes, replicate or serve consumers without an answer. */
@@ -49,6 +50,10 @@ public final class ControllerLink {
     long polledAtMs = Long.MIN_VALUE;
     volatile boolean isBeingPolled;
     volatile boolean answers;
+    volatile boolean wantsPulses;
+    volatile boolean isBeingPulsed;
+    /** Whether the node knows a broker that can replace this stopping master. Null until it has said so. */
+    volatile Boolean seesSuccessor;
 
     Node(String address) {
       this.address = address;
@@ -59,34 +64,76 @@ public final class ControllerLink {
   private final ConsentHAService replication;
   private final RemotingClient client;
   private final ScheduledExecutorService timer =
-      Executors.newSingleThreadScheduledExecutor(new ThreadFactoryImpl("pollux-link-timer-", true));
-  /** It runs at most one poll for each node, and one proposal. */
+      Executors.newScheduledThreadPool(2, new ThreadFactoryImpl("pollux-link-timer-", true));
+  /** It runs at most one poll and one pulse for each node, and one proposal. */
   private final ExecutorService requests = Executors.newCachedThreadPool(new ThreadFactoryImpl("pollux-link-", true));
   /** The nodes of {@code controllerAddr}, by address. */
   private final Map<String, Node> nodes = new ConcurrentHashMap<>();
-  /** The master epoch at the last tick. */
-  private MasterEpoch polledEpoch;
+  /** The master epoch at the last tick, or what the broker ran as a slave. */
+  private Object polledRole;
+  /** The brokers whose plug-in holds, forwards and takes over requests. It is empty under nodes that know no handover. */
+  private volatile Set<Long> brokersThatHandOver = Collections.emptySet();
+  /** The client addresses of the other members of the sync state set. */
+  private volatile List<String> possibleSuccessors = Collections.emptyList();
   private volatile long nextProposalAtMs = Long.MIN_VALUE;
   /** The number of proposals that have failed since the last commit. */
   private volatile int failures;
 
-  /** {@code hooks} are those of the broker's own requests, which sign them with its account. */
-  public ControllerLink(BrokerController broker, ConsentHAService replication, List<RPCHook> hooks) {
+  public ControllerLink(BrokerController broker, ConsentHAService replication, RemotingClient client) {
     this.broker = broker;
     this.replication = replication;
-    client = new NettyRemotingClient(broker.getNettyClientConfig());
-    hooks.forEach(client::registerRPCHook);
+    this.client = client;
   }
 
   public void start() {
-    client.start();
+    timer.scheduleAtFixedRate(this::beginPulses, 0, PULSE_PERIOD_MS, TimeUnit.MILLISECONDS);
     timer.scheduleWithFixedDelay(this::tick, 0, TICK_MS, TimeUnit.MILLISECONDS);
   }
 
   public void shutdown() {
     timer.shutdownNow();
     requests.shutdownNow();
-    client.shutdown();
+  }
+
+  public boolean handsOver(Long brokerId) {
+    return brokersThatHandOver.contains(brokerId);
+  }
+
+  public List<String> possibleSuccessors() {
+    return possibleSuccessors;
+  }
+
+  /** False once the nodes have said that no broker can replace this stopping master. */
+  public boolean expectsSuccessor() {
+    boolean isDenied = nodes.values().stream().anyMatch(node -> Boolean.FALSE.equals(node.seesSuccessor));
+    return !isDenied || nodes.values().stream().anyMatch(node -> Boolean.TRUE.equals(node.seesSuccessor));
+  }
+
+  /** Each node has a thread of its own here, because a lost one blocks it until the connection has timed out. */
+  private void beginPulses() {
+    if (replication.masterEpoch() == null) return;
+    for (Node node : nodes.values()) {
+      if (!node.wantsPulses || !node.answers || node.isBeingPulsed) continue;
+      node.isBeingPulsed = true;
+      requests.execute(() -> pulse(node));
+    }
+  }
+
+  private void pulse(Node node) {
+    try {
+      client.invokeOneway(node.address, newRequest(PULSE), REQUEST_TIMEOUT_MS);
+    } catch (Exception failure) {
+      noteFailure(node, failure.toString());
+    } finally {
+      node.isBeingPulsed = false;
+    }
+  }
+
+  private RemotingCommand newRequest(int code) {
+    RemotingCommand request = RemotingCommand.createRequestCommand(code, null);
+    request.addExtField("brokerName", broker.getBrokerConfig().getBrokerName());
+    request.addExtField("brokerId", String.valueOf(replication.getLocalBrokerId()));
+    return request;
   }
 
   private void tick() {
@@ -108,12 +155,13 @@ public final class ControllerLink {
     if (addresses == null || replication.getLocalBrokerId() == null) return;
     nodes.keySet().retainAll(addresses);
     MasterEpoch epoch = replication.masterEpoch();
-    boolean isNewEpoch = epoch != polledEpoch;
-    polledEpoch = epoch;
+    Object role = epoch != null ? epoch : replication.following();
+    boolean isNewRole = role != polledRole;
+    polledRole = role;
     boolean isUrgent = !replication.knowsPolicy()
         || replication.masterAddress.isConnecting()
-        || (epoch != null && !epoch.cleanlinessKnown.isDone());
-    long periodMs = isNewEpoch ? 0 : isUrgent ? URGENT_POLL_PERIOD_MS : POLL_PERIOD_MS;
+        || (epoch != null && (!epoch.cleanlinessKnown.isDone() || replication.isStopping()));
+    long periodMs = isNewRole ? 0 : isUrgent ? URGENT_POLL_PERIOD_MS : POLL_PERIOD_MS;
     long nowMs = Clock.monotonicMs();
     for (String address : addresses) {
       Node node = nodes.computeIfAbsent(address, Node::new);
@@ -126,9 +174,8 @@ public final class ControllerLink {
 
   private void poll(Node node) {
     try {
-      RemotingCommand request = RemotingCommand.createRequestCommand(GET_REPLICATION_STATE, null);
-      request.addExtField("brokerName", broker.getBrokerConfig().getBrokerName());
-      request.addExtField("brokerId", String.valueOf(replication.getLocalBrokerId()));
+      RemotingCommand request = newRequest(GET_REPLICATION_STATE);
+      if (replication.isStopping()) request.addExtField(Role.STOPPING, "true");
       request.addExtField("keyDigest", SlaveKey.digestOf(SlaveKey.OWN));
       request.addExtField("refusedHosts", String.join(",", replication.slaves.hosts.refusedHosts(Clock.monotonicMs())));
       RemotingCommand answer = client.invokeSync(node.address, request, REQUEST_TIMEOUT_MS);
@@ -163,6 +210,10 @@ public final class ControllerLink {
     replication.requireOneOf(AnswerLists.idsIn(fields.get("requiredMembers")));
     replication.slaves.learn(AnswerLists.idsIn(fields.get("brokersWithPlugIn")));
     replication.slaves.hosts.learn(node.address, AnswerLists.slaveHostsIn(fields), nodes.keySet());
+    brokersThatHandOver = AnswerLists.idsIn(fields.get("brokersThatHandOver"));
+    possibleSuccessors = fields.containsKey("successors") ? Arrays.asList(fields.get("successors").split(",")) : Collections.emptyList();
+    node.wantsPulses = Boolean.parseBoolean(fields.get("wantsPulses"));
+    if (fields.containsKey("hasSuccessor")) node.seesSuccessor = Boolean.valueOf(fields.get("hasSuccessor"));
     int masterEpoch = Integer.parseInt(fields.get("masterEpoch"));
     replication.masterAddress.answered(masterEpoch, fields.get("haServerAddr"));
     MasterEpoch epoch = replication.masterEpoch();

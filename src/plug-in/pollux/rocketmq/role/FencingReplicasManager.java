@@ -5,12 +5,19 @@ import org.apache.rocketmq.broker.controller.ReplicasManager;
 
 /** Ends a master's epoch before its role changes. RocketMQ informs the HA service only afterwards; see {@code WriteGate}. */
 public final class FencingReplicasManager extends ReplicasManager {
+  public interface Listener {
+    /** Called while the broker still has its former role. */
+    void beforeFollowing(String masterAddress, long masterId, int masterEpoch);
+  }
+
   private final ConsentHAService replication;
+  private final Listener listener;
   private final Runnable beforeStart;
 
-  public FencingReplicasManager(BrokerController broker, ConsentHAService replication, Runnable beforeStart) {
+  public FencingReplicasManager(BrokerController broker, ConsentHAService replication, Listener listener, Runnable beforeStart) {
     super(broker);
     this.replication = replication;
+    this.listener = listener;
     this.beforeStart = beforeStart;
   }
 
@@ -27,7 +34,10 @@ public final class FencingReplicasManager extends ReplicasManager {
     // fail for lack of the id, and then ignore every further notice of that epoch, so the broker would never replicate.
     if (getBrokerControllerId() == null)
       throw new IllegalStateException("pollux: this broker takes no role until it has its id.");
-    if (masterEpoch > getMasterEpoch()) replication.stepDown();
+    if (masterEpoch > getMasterEpoch()) {
+      listener.beforeFollowing(masterAddress, masterBrokerId, masterEpoch);
+      replication.stepDown();
+    }
     super.changeToSlave(masterAddress, masterEpoch, masterBrokerId);
   }
 }

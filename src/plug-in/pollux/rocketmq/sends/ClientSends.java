@@ -25,7 +25,7 @@ import pollux.rocketmq.requests.Processors;
  */
 public final class ClientSends implements Processors.Interceptor, PutMessageHook {
   /** The request by which a producer of 5.3.2 or newer takes a timer message back. */
-  private static final int RECALL_MESSAGE = 370;
+  public static final int RECALL_MESSAGE = 370;
 
   private enum Kind {
     /** The client gets no answer, so nothing is promised to it. */
@@ -83,10 +83,15 @@ public final class ClientSends implements Processors.Interceptor, PutMessageHook
 
   private static Kind kindOf(RemotingCommand request) {
     if (request.isOnewayRPC()) return Kind.ONE_WAY;
-    // The second version of the header has names of one letter.
-    String topic = Processors.fieldOf(request, "b");
-    if (topic == null) topic = Processors.fieldOf(request, "topic");
+    String topic = topicOf(request);
     return topic != null && topic.startsWith(MixAll.RETRY_GROUP_TOPIC_PREFIX) ? Kind.RETRY : Kind.ANSWERED;
+  }
+
+  /** Null if the request names none. */
+  public static String topicOf(RemotingCommand send) {
+    // The second version of the header has names of one letter.
+    String topic = Processors.fieldOf(send, "b");
+    return topic == null ? Processors.fieldOf(send, "topic") : topic;
   }
 
   @Override

@@ -16,8 +16,8 @@ import pollux.rocketmq.store.BrokerStore;
 
 /** What the plug-in tells the nodes about its broker, in fields that it adds to heartbeats and to the answer to a probe. */
 public final class StatusReport {
-  /** The plug-in of 0.5.0 reports no revision. */
-  private static final String REVISION = "2";
+  /** The plug-in of 0.5.0 reports no revision. From revision 3 on, it hands the master's role over. */
+  private static final String REVISION = "3";
   private static final String DISK_FULL = "diskFull";
 
   private final Role role;
@@ -37,7 +37,7 @@ public final class StatusReport {
   public void installIn(BrokerController broker) {
     Processors.intercept(broker, (connection, request, stock) -> {
       RemotingCommand answer = stock.processor.processRequest(connection, request);
-      if (answer != null) addFault(answer);
+      if (answer != null) addObjections(answer);
       return answer;
     }, RequestCode.GET_BROKER_EPOCH_CACHE);
   }
@@ -45,7 +45,7 @@ public final class StatusReport {
   void addToHeartbeat(RemotingCommand heartbeat) {
     heartbeat.addExtField("polluxRevision", REVISION);
     if (untestedRelease != null) heartbeat.addExtField("polluxUntestedRelease", untestedRelease);
-    addFault(heartbeat);
+    addObjections(heartbeat);
     correctOffsets(heartbeat);
     Following following = role.following();
     if (following != null) following.offsets.ageMs().ifPresent(ms -> heartbeat.addExtField("polluxOffsetsAgeMs", String.valueOf(ms)));
@@ -64,7 +64,9 @@ public final class StatusReport {
     if (epoch.writeCheck.findsHole()) header.setMaxOffset(header.getConfirmOffset());
   }
 
-  private void addFault(RemotingCommand command) {
+  /** Adds the reasons not to elect this broker. */
+  private void addObjections(RemotingCommand command) {
+    if (role.isStopping()) command.addExtField(Role.STOPPING, "true");
     OwnFault.Fault known = fault.current();
     MasterEpoch epoch = role.masterEpoch();
     Following following = role.following();
@@ -72,6 +74,8 @@ public final class StatusReport {
       addFault(command, DISK_FULL, "a write to its log has failed, probably because its disk is full");
     } else if (following != null && store.isUnwritable()) {
       addFault(command, DISK_FULL, "its disk is full or cannot be written, so it has stopped replicating");
+    } else if (epoch != null && store.isUnwritable()) {
+      addFault(command, DISK_FULL, "its disk is full or cannot be written, so it refuses sends");
     } else if (known != null) {
       addFault(command, known.code, known.detail);
     } else if (following != null && following.offsets.hasOutdatedMaster()) {

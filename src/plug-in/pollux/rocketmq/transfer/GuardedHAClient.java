@@ -4,10 +4,12 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.atomic.AtomicReference;
+import java.util.function.BooleanSupplier;
 import org.apache.rocketmq.store.ha.HAConnectionState;
 import org.apache.rocketmq.store.ha.autoswitch.AutoSwitchHAClient;
 import org.apache.rocketmq.store.ha.autoswitch.AutoSwitchHAService;
 import org.apache.rocketmq.store.ha.autoswitch.EpochFileCache;
+import pollux.rocketmq.release.PrivateFields;
 import pollux.rocketmq.store.BrokerStore;
 import pollux.rocketmq.support.Clock;
 import pollux.rocketmq.support.OwnMethod;
@@ -29,15 +31,18 @@ public final class GuardedHAClient extends AutoSwitchHAClient {
 
   private final BrokerStore store;
   private final EpochFileCache epochFile;
+  private final BooleanSupplier hasLeft;
   private final AtomicReference<Runnable> dueRepair = new AtomicReference<>();
   private volatile long handshakes;
   private volatile boolean mayFillEmptyLog;
   private long youngUntilMs = Long.MIN_VALUE;
 
-  public GuardedHAClient(AutoSwitchHAService service, EpochFileCache epochFile, Long brokerId, BrokerStore store) throws IOException {
+  public GuardedHAClient(AutoSwitchHAService service, EpochFileCache epochFile, Long brokerId, BrokerStore store, BooleanSupplier hasLeft)
+      throws IOException {
     super(service, service.getDefaultMessageStore(), epochFile, brokerId);
     this.store = store;
     this.epochFile = epochFile;
+    this.hasLeft = hasLeft;
   }
 
   /** Tells one connection from the next. It is negative while the slave does not replicate. */
@@ -54,6 +59,7 @@ public final class GuardedHAClient extends AutoSwitchHAClient {
   public void disconnect() {
     if (getCurrentState() == HAConnectionState.TRANSFER) changeCurrentState(HAConnectionState.READY);
     wakeup();
+    PrivateFields.selectorOf(this).wakeup();
   }
 
   /** The repair runs before the next connection, in place of any repair that has not begun. */
@@ -94,6 +100,7 @@ public final class GuardedHAClient extends AutoSwitchHAClient {
   @Override
   public boolean connectMaster() throws IOException {
     closeMaster();
+    if (hasLeft.getAsBoolean()) return false;
     finishTruncation();
     // Up to 5.3.1, a slave confirms messages whose write has failed.
     if (store.isUnwritable()) return false;
@@ -137,8 +144,12 @@ public final class GuardedHAClient extends AutoSwitchHAClient {
       }
       handshakes++;
       youngUntilMs = Clock.monotonicMs() + YOUNG_CONNECTION_MS;
+      // A slave whose log has not grown would first report its offset a second later, and only then could it join.
+      PrivateFields.setLastReportTime(this, 0);
     }
     super.changeCurrentState(state);
+    // A promotion waits for the client's thread, which waits up to a second for the data of a silent master.
+    if (state == HAConnectionState.SHUTDOWN) PrivateFields.selectorOf(this).wakeup();
   }
 
   /** A handshake can fail after it has truncated the log, so this also runs before the next connection, and before a promotion. */

@@ -1,0 +1,28 @@
+package pollux.rocketmq.handover;
+
+import io.netty.channel.ChannelHandlerContext;
+import org.apache.rocketmq.remoting.protocol.RemotingCommand;
+import pollux.rocketmq.requests.Processors;
+
+/** A client's request that has passed the broker's ACL, and has yet to be served. */
+final class ClientRequest {
+  final RequestKind kind;
+  final ChannelHandlerContext connection;
+  final RemotingCommand command;
+  final Processors.Stock stock;
+  final long arrivedMs;
+  /** Null if the request comes from the client itself. */
+  final ForwardedChannel forwardedBy;
+  /** The highest master epoch in which a broker has forwarded the request, or 0. It is forwarded again only in a higher one, so it cannot circle. */
+  volatile int forwardedInEpoch;
+
+  ClientRequest(RequestKind kind, ChannelHandlerContext connection, RemotingCommand command, Processors.Stock stock, long arrivedMs) {
+    this.kind = kind;
+    this.connection = connection;
+    this.command = command;
+    this.stock = stock;
+    this.arrivedMs = arrivedMs;
+    forwardedBy = connection.channel() instanceof ForwardedChannel ? (ForwardedChannel) connection.channel() : null;
+    forwardedInEpoch = forwardedBy == null ? 0 : forwardedBy.epoch;
+  }
+}
