@@ -41,6 +41,8 @@ export type Selection = {
   readonly topics: number | null;
   /** Leaves the peer out, so the goals that compare with it are not met. */
   readonly alone: boolean;
+  /** The broker set refuses writes without a member in the other IDC. */
+  readonly block: boolean;
   /** The round trips between the sites. */
   readonly layout: LayoutName;
   /** The Raft library of RocketMQ's stock controllers. */

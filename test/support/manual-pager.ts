@@ -47,6 +47,10 @@ export async function startManualPager(pages: string | readonly string[], addres
       ...environment,
       NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(ADDS_WEBHOOK)}`,
     },
+    pages: (): string[] =>
+      calls()
+        .filter(isPage)
+        .map(({ data }) => `${data['id']}: ${data['message']}`),
     heard: (): string[] => calls().map(({ type, data }) => `${type} ${data['id']}`),
     /**
      * Call this after the last step. A tier that may never have paged first has to run `pollux application webhook-test`,

@@ -11,6 +11,8 @@ export type Gap = {
   readonly hasResumed: boolean;
   readonly acknowledged: number;
   readonly lost: number;
+  /** Counted only where no write may fail. */
+  readonly failed?: number;
 };
 
 export type GapRound = Gap & {
@@ -20,17 +22,20 @@ export type GapRound = Gap & {
   readonly otherClient?: string | undefined;
 };
 
-/** A limit for pollux's median gap as a share of the quickest peer's, or for its longest gap. */
-export type GapGoal = { readonly ratio: number } | { readonly longestMs: number };
+/** A limit for pollux's median gap as a share of the quickest peer's, for that median itself, or for its longest gap. */
+export type GapGoal =
+  | { readonly ratio: number }
+  | { readonly medianMs: number }
+  | { readonly longestMs: number };
 
 const labelOf = ({ system, otherClient }: GapRound): string =>
   otherClient === undefined ? system : `${system} with ${otherClient}`;
 
 export function describeRound(round: GapRound): string {
-  const { fault, leaderSite, gapMs, hasResumed, acknowledged, lost } = round;
+  const { fault, leaderSite, gapMs, hasResumed, acknowledged, lost, failed } = round;
   const leader = leaderSite === null ? '' : `, leader in ${leaderSite}`;
   const gap = `${hasResumed ? '' : 'still stalled after '}${Math.round(gapMs)} ms`;
-  return `${fault}, ${labelOf(round)}${leader}: ${gap}, ${lost} of ${acknowledged} acknowledged writes lost`;
+  return `${fault}, ${labelOf(round)}${leader}: ${gap}, ${lost} of ${acknowledged} acknowledged writes lost${failed === undefined ? '' : `, ${failed} failed`}`;
 }
 
 const medianGapMs = (rounds: readonly Gap[]): number => median(rounds.map(({ gapMs }) => gapMs));
@@ -47,11 +52,16 @@ function rowOf(all: readonly GapRound[], fault: string, system: string) {
     stalledRounds: rounds.filter(({ hasResumed }) => !hasResumed).length,
     acknowledged: sum(rounds.map(({ acknowledged }) => acknowledged)),
     lost: sum(rounds.map(({ lost }) => lost)),
+    ...(all.some(({ failed }) => failed !== undefined) && {
+      failed: sum(rounds.map(({ failed }) => failed ?? Number.NaN)),
+    }),
   };
 }
 
-const describeGoal = (goal: GapGoal): string =>
-  'ratio' in goal ? `at most ${goal.ratio} of the peer's gap` : `at most ${goal.longestMs} ms in every round`;
+function describeGoal(goal: GapGoal): string {
+  if ('ratio' in goal) return `at most ${goal.ratio} of the peer's gap`;
+  return 'medianMs' in goal ? `at most ${goal.medianMs} ms` : `at most ${goal.longestMs} ms in every round`;
+}
 
 /** The headline figure is that of the first fault. A fault without a goal only has to end without a loss. */
 export function outcomeOfGaps(
@@ -72,11 +82,12 @@ export function outcomeOfGaps(
     return peers.length === 0 ? Number.NaN : Math.min(...peers.map(({ medianMs }) => medianMs));
   };
   const isMet = (fault: string): boolean => {
-    const { medianMs, longestMs, stalledRounds, lost } = rowOf(rounds, fault, 'pollux');
+    const { medianMs, longestMs, stalledRounds, lost, failed = 0 } = rowOf(rounds, fault, 'pollux');
     const goal = goals[fault];
-    if (stalledRounds > 0 || lost > 0) return false;
+    if (stalledRounds > 0 || lost > 0 || failed > 0) return false;
     if (goal === undefined) return true;
-    return 'ratio' in goal ? medianMs / quickestPeerMs(fault) <= goal.ratio : longestMs <= goal.longestMs;
+    if ('ratio' in goal) return medianMs / quickestPeerMs(fault) <= goal.ratio;
+    return 'medianMs' in goal ? medianMs <= goal.medianMs : longestMs <= goal.longestMs;
   };
   const [first = ''] = faults;
   const figure = rowOf(rounds, first, 'pollux').medianMs;

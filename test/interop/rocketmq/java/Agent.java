@@ -14,6 +14,7 @@ import java.util.concurrent.Executors;
  */
 public final class Agent {
   private static final Map<String, Load> LOADS = new ConcurrentHashMap<>();
+  private static final Map<String, RouteChaser> CHASERS = new ConcurrentHashMap<>();
   private static final Map<String, Receiver> RECEIVERS = new ConcurrentHashMap<>();
 
   public static void main(String[] parameters) throws Exception {
@@ -47,6 +48,12 @@ public final class Agent {
     switch (command) {
       case "produce":
         LOADS.put(of[0], new Load(nameServers, of[0], of[1], Long.parseLong(of[2])));
+        return "null";
+      case "chase":
+        CHASERS.put(of[0], new RouteChaser(of[3], of[0], of[1], Long.parseLong(of[2])));
+        return "null";
+      case "endChase":
+        CHASERS.remove(of[0]).halt();
         return "null";
       case "rest":
         LOADS.get(of[0]).rest();
@@ -82,6 +89,8 @@ public final class Agent {
         return Features.perform(nameServers, of);
       case "mixture":
         return Mixture.perform(nameServers, of);
+      case "defaults":
+        return DefaultClients.perform(nameServers, of);
       case "flood":
         return Flood.perform(nameServers, of);
       case "throughput":

@@ -51,6 +51,16 @@ const BUGS: Readonly<Record<string, SourceBug>> = {
     from: '!isOver(nowMs)',
     to: 'false',
   },
+  'a request circles between two former masters': {
+    file: 'handover/Routing',
+    from: 'hasTriedSuccessor ? ',
+    to: 'false ? ',
+  },
+  'a stopping broker forgets a rare producer': {
+    file: 'handover/RecentClients',
+    from: 'Math.max(SHORTEST_QUIET_MS, 2 * longestPauseMs)',
+    to: 'SHORTEST_QUIET_MS',
+  },
   'a send outlives its epoch': { file: 'membership/WaitingSends', from: 'hasEnded || ', to: '' },
   'the gate does not wait': { file: 'sends/WriteGate', from: '!admitted.isEmpty() &&', to: 'isOpen &&' },
   'only rising offsets are copied': {

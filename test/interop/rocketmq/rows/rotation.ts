@@ -70,13 +70,9 @@ const SILENT_NODE: Condition = {
   pattern: /majorityAtRisk/,
 };
 
-async function rotate(ground: RocketmqGround, findings: Findings): Promise<void> {
+export async function runRotation(ground: RocketmqGround, findings: Findings) {
   const { operator } = ground.tier;
   if (operator === null) throw new Error('only our nodes rotate');
-  await ground.begin();
-  const load = new SetLoad(ground);
-  // With hardly a pause, a send is in flight whenever a master steps down.
-  await load.start(1);
   const { rotationId } = await repeatOn([ELECTION, SILENT_NODE], async () => {
     const { status, body } = await operator('POST', '/v1/rotations', TERMS);
     if (status !== 202) throw new Error(JSON.stringify(body));
@@ -100,6 +96,15 @@ async function rotate(ground: RocketmqGround, findings: Findings): Promise<void>
   // This command ends with the rotation's exit code.
   findings.progress(await pollux(ground, 'drill', 'show', '--follow'));
   findings.figure('took', `${report.totals.tookMs} ms (predicted ${report.totals.predictedMs})`);
+  return report;
+}
+
+async function rotate(ground: RocketmqGround, findings: Findings): Promise<void> {
+  await ground.begin();
+  const load = new SetLoad(ground);
+  // With hardly a pause, a send is in flight whenever a master steps down.
+  await load.start(1);
+  const report = await runRotation(ground, findings);
   await ground.settle();
   const flows = await load.finish();
   for (const { name, version, idcs } of ground.sets) {

@@ -260,7 +260,8 @@ function certificatesIn(directory: string) {
   return { caFile: join(directory, 'ca.pem'), node: filesOf('node'), java: filesOf('java') };
 }
 
-function mutualTlsGround(directory: string): GroundPlan {
+/** The settings with which Java programs and nodes enforce TLS, and verify each other. */
+export function mutualTls(directory: string) {
   const { caFile, node, java } = certificatesIn(directory);
   const properties = {
     'tls.enable': true,
@@ -278,9 +279,14 @@ function mutualTlsGround(directory: string): GroundPlan {
     ),
   };
   const listenerTls = { mode: 'enforcing', caFile, ...node };
+  return { properties, listenerTls, tls: { caFile, ...node, serverName: 'java' } };
+}
+
+function mutualTlsGround(directory: string): GroundPlan {
+  const { properties, listenerTls, tls } = mutualTls(directory);
   return {
     sets: [withHook(pair('set-a', 'newest', {}, properties))],
-    configuration: { rocketmq: { listenerTls, brokers: { tls: { caFile, ...node, serverName: 'java' } } } },
+    configuration: { rocketmq: { listenerTls, brokers: { tls } } },
     stock: { properties },
     client: { properties },
   };

@@ -34,6 +34,13 @@ const masterIsolated = atServer([SET], 'master', async ({ ground }, { name }) =>
   return { what: `${name} is cut off from its slaves and the nodes`, repair: heal };
 });
 
+/** The old master forwards its clients' requests while it stops, so the episode's other faults hit that too. */
+const masterTerminated = atServer<OneSetScene>([SET], 'master', async (scene, { name }) => {
+  const broker = brokerNamed(scene, name);
+  const stopped = broker.stop();
+  return { what: `${name} gets SIGTERM`, repair: () => stopped.then(() => broker.start()) };
+});
+
 /** A broker knows a consumer from its first heartbeat on, and the old client sends one every 30 s. */
 async function knowsOldClient({ host }: Broker): Promise<boolean> {
   const client = await remotingClient({ host: host.address, port: BROKER_PORT });
@@ -167,6 +174,7 @@ export const FAULTS = {
   sitesFarApart: SOAK_FAULTS.sitesFarApart,
   largePacketsVanish: dropLargePackets,
   masterIsolated,
+  masterTerminated,
   masterIdcCutOff: (scene) => cutOffIdc(scene, masterBroker(scene).place.idc),
   masterIdcLosesPower: (scene) => cutPowerOf(scene, masterBroker(scene).place.idc),
   restartsInCutOffIdc,

@@ -58,6 +58,17 @@ const verdictOn = (parts: Partial<Ledger>): string[] =>
   judgeMessages(ledgerOf(parts)).map(({ rule, where, send }) => `${rule}: ${send.id} at ${where}`);
 
 describe('a message with SEND_OK', () => {
+  test('is late if a delivery comes more than two minutes after its last trace, unless it is a repeat', () => {
+    const sends = ['first', 'retry', 'steps', 'repeat'].map((id) => sent(id, 1_000));
+    const deliveries = [
+      got('first', 130_000),
+      ...[got('retry', 2_000, FAILED), got('retry', 130_000)],
+      ...[got('steps', 100_000, FAILED), got('steps', 200_000)],
+      ...[got('repeat', 2_000), got('repeat', 200_000)],
+    ];
+    assert.deepEqual(verdictOn({ sends, deliveries }), ['late: first at billing', 'late: retry at billing']);
+  });
+
   const sends = [sent('one', 100)];
 
   test('needs a successful handler in each group of its topic', () => {

@@ -9,6 +9,8 @@ import {
   type Send,
 } from './ledger.ts';
 
+/** A message has to reach a handler within this time after its last trace. */
+export const OVERDUE_MS = 120_000;
 /** A broker acknowledges a message before it adds the message to its consume queue. */
 const DISPATCH_MS = 2_000;
 /** The other kinds enter their topic only later. */
@@ -18,6 +20,7 @@ const STORED_AT_ONCE: ReadonlySet<Send['kind']> = new Set(['plain', 'batched', '
 export type Violation = {
   readonly rule:
     | 'never handled'
+    | 'late'
     | 'not stored'
     | 'false history'
     | 'rolled back'
@@ -27,7 +30,7 @@ export type Violation = {
   /** The consumer group, the broker that was read, or the elections. */
   readonly where: string;
   readonly send: Send;
-  /** When the rule was broken. For a message that was never handled, this is its last trace. */
+  /** When the rule was broken. For a message that was never handled or was late, this is its last trace. */
   readonly atMs: number;
 };
 
@@ -83,6 +86,22 @@ export function unhandled(ledger: Ledger): Violation[] {
       const atMs = Math.max(send.atMs, ...own.map(({ untilMs }) => untilMs));
       return [{ rule: 'never handled', where: group.name, send, atMs }];
     });
+  });
+}
+
+/** The messages that were overdue when they reached a handler. Without this rule, only a run's last episodes could show a long delay. */
+function late(ledger: Ledger, group: ConsumerGroup): Violation[] {
+  const deliveries = groupBy(deliveriesTo(ledger, group), ({ id }) => id);
+  return owedTo(ledger, group).flatMap((send): Violation[] => {
+    let traceMs = send.atMs;
+    for (const { atMs, untilMs, outcome } of (deliveries.get(send.id) ?? []).toSorted(
+      (one, other) => one.atMs - other.atMs,
+    )) {
+      if (atMs - traceMs > OVERDUE_MS) return [{ rule: 'late', where: group.name, send, atMs: traceMs }];
+      if (outcome === 'handled') break;
+      traceMs = Math.max(traceMs, untilMs);
+    }
+    return [];
   });
 }
 
@@ -188,6 +207,7 @@ function outOfOrder(ledger: Ledger, group: ConsumerGroup): Violation[] {
 export const certainViolations = (ledger: Ledger): Violation[] => [
   ...notStored(ledger),
   ...forbiddenArrivals(ledger),
+  ...ledger.groups.flatMap((group) => late(ledger, group)),
   ...ledger.groups.filter(({ style }) => style === 'orderly').flatMap((group) => outOfOrder(ledger, group)),
 ];
 

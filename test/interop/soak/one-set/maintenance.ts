@@ -7,13 +7,11 @@ import { adminOf } from '../actions.ts';
 import { awaitRecovery } from '../play.ts';
 import { updateTopic } from './actions.ts';
 import { WITNESSES } from './clients.ts';
-import { missingIn, unhandled } from './judge.ts';
+import { missingIn, OVERDUE_MS, unhandled } from './judge.ts';
 import { LOG_FILE_BYTES, SET, TOPIC_QUEUES } from './layout.ts';
 import { isAcknowledged, type ReadBack } from './ledger.ts';
 import { insistOnMqadmin, masterBroker, type OneSetScene, setDetail } from './scene.ts';
 
-/** A message that no handler has finished this long after its last trace is taken for lost. */
-export const OVERDUE_MS = 120_000;
 /** The brokers' own records of a message, such as a POP checkpoint or a retry, follow it in the log. */
 const RETENTION = { leastMs: 60_000, marginMs: 15_000 };
 /** The files of an unhandled message stay this long, because several episodes in a row can keep the old client from reading. */

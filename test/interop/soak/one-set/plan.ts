@@ -78,6 +78,14 @@ const SECOND_FAULTS: Deck<FaultName | 'none'> = {
   replicationCut: 1,
   none: 7,
 };
+const TERMINATIONS: Deck<'masterTerminated' | 'none'> = { masterTerminated: 1, none: 2 };
+/** These faults also restart a broker that another fault has stopped. */
+const RESTARTING_FAULTS: readonly FaultName[] = [
+  'masterIdcLosesPower',
+  'idcLosesPower',
+  'restartsInCutOffIdc',
+  'wholeSetKilled',
+];
 const RESTARTS: Deck<Restart | 'none'> = { slave: 2, master: 1, all: 1, none: 8 };
 /** Only in a quiet period does a broker restart on a log to which nothing has been appended since its truncation. */
 const QUIET_RESTARTS: Deck<Restart> = { slave: 3, all: 1 };
@@ -107,6 +115,21 @@ function faultsOf(
   return [one, planned(second, one.afterMs + random.integer(500, one.forMs + 4_000))];
 }
 
+/** Adds a SIGTERM just before or during the first fault. It has random numbers of its own, so a seed keeps its other events. */
+function terminator(seed: number): (faults: PlannedFault<FaultName>[]) => PlannedFault<FaultName>[] {
+  const random = seededRandom(seed + 1);
+  const draw = deckOf(random, TERMINATIONS);
+  return (faults) => {
+    const [first] = faults;
+    if (first === undefined || RESTARTING_FAULTS.includes(first.name)) return faults;
+    const name = draw();
+    const afterMs = random.integer(0, first.afterMs + 2_000);
+    return name === 'none'
+      ? faults
+      : [...faults, { name, afterMs, forMs: first.forMs, seed: random.integer(0, SEEDS) }];
+  };
+}
+
 export function* oneSetEpisodesOf(seed: number): Generator<OneSetEpisode, never> {
   const random = seededRandom(seed);
   const draw = {
@@ -122,6 +145,7 @@ export function* oneSetEpisodesOf(seed: number): Generator<OneSetEpisode, never>
     quietRestart: deckOf(random, QUIET_RESTARTS),
     move: deckOf(random, MOVES),
   };
+  const withTermination = terminator(seed);
   for (;;) {
     const traffic = draw.traffic();
     // Quiet periods and bulk traffic take time to set up, so they always get a loss of the master.
@@ -130,7 +154,7 @@ export function* oneSetEpisodesOf(seed: number): Generator<OneSetEpisode, never>
       traffic,
       onShortage: draw.onShortage(),
       action: draw.action(),
-      faults: faultsOf(random, first, draw.secondFault()),
+      faults: withTermination(faultsOf(random, first, draw.secondFault())),
       restart: traffic === 'quiet' ? draw.quietRestart() : draw.restart(),
       move: draw.move(),
       seed: random.integer(0, SEEDS),

@@ -14,16 +14,9 @@ import { ACTIONS, moveMaster, restart, suspectSlave, updateTopic } from './actio
 import { Clients } from './clients.ts';
 import { FAULTS } from './faults.ts';
 import type { OneSetGround } from './ground.ts';
-import { beginningsOf, certainViolations, unhandled } from './judge.ts';
+import { beginningsOf, certainViolations, OVERDUE_MS, unhandled } from './judge.ts';
 import { SET, STANDING_GROUPS, TOPIC_QUEUES } from './layout.ts';
-import {
-  closeRetiredGroups,
-  expireFiles,
-  OVERDUE_MS,
-  readBack,
-  readDeadLetters,
-  recover,
-} from './maintenance.ts';
+import { closeRetiredGroups, expireFiles, readBack, readDeadLetters, recover } from './maintenance.ts';
 import { nameOf, type OneSetEpisode, type OnShortage, oneSetEpisodesOf } from './plan.ts';
 import { breachesOf, headlineOf } from './report.ts';
 import { masterBroker, type OneSetScene, setDetail, slaveBrokers } from './scene.ts';
