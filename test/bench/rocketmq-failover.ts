@@ -135,8 +135,8 @@ async function measureGap(
   const master = await ground.master(SET.name);
   if (master.place.idc !== 'idc-a') throw new Error('the master has left idc-a before the fault');
   const leader = await leaderAmong(controllersOf(ground.tier));
-  // Without this pause, every fault would meet the same phase of the heartbeats.
-  await pause(1_000 + Math.random() * 1_000);
+  // The JVMs compile their code meanwhile. Without the random part, every fault would meet the same phase of the heartbeats.
+  await pause(3_000 + Math.random() * 1_000);
   const struckAtMs = Date.now();
   await must(FAULTS[fault], 'a known fault')(ground, master);
   const isMaintenance = MAINTENANCE.includes(fault);

@@ -111,12 +111,14 @@ final class ClientRequests {
 
   private void forward(ClientRequest request) {
     Successor successor = standings.successor();
+    // A Java client closes its connection when it gives a request up.
+    if (!request.connection.channel().isActive() && ClientLibrary.awaitsAnswer(request.command)) return;
     request.forwardedInEpoch = successor.epoch;
     recentClients.forwardBegins();
-    forwarder.forward(request.connection.channel(), request.command, subscriptionOf(request), successor).whenComplete((done, failure) -> {
+    forwarder.forward(request, subscriptionOf(request), successor).whenComplete((done, failure) -> {
       recentClients.forwardEnds(Clock.monotonicMs());
       if (failure == null) return;
-      // The successor may just be replaced itself. But a client that has given up may have sent its next message, which this one must not follow.
+      // The successor may just be replaced itself.
       if (Clock.monotonicMs() - request.arrivedMs < Routing.LONGEST_HOLD_MS && held.add(request)) return;
       new HeldAnswer(request.connection, request.command).refuse("This broker is no longer the master, and its successor does not answer: " + failure);
     });

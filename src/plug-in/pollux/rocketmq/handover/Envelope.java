@@ -12,6 +12,7 @@ import org.apache.rocketmq.remoting.protocol.RemotingCommand;
 import org.apache.rocketmq.remoting.protocol.RequestCode;
 import pollux.rocketmq.peers.MasterClient;
 import pollux.rocketmq.requests.Processors;
+import pollux.rocketmq.support.Clock;
 
 /**
  * The request in which a replaced master forwards a client's request. Its body is that request with the client's own signature, and its
@@ -22,12 +23,15 @@ final class Envelope {
   static final int CODE = RequestCode.GET_ALL_CONSUMER_OFFSET;
   /** The answer has this field too, so that no answer of RocketMQ's own is taken for a frame. */
   static final String EPOCH = "polluxForwardedInEpoch";
+  private static final String WAITED_MS = "polluxWaitedMs";
   private static final String CONNECTION_ID = "polluxClientConnection";
   private static final String CLIENT_HOST = "polluxClientHost";
   private static final String CLIENT_PORT = "polluxClientPort";
   private static final String CLIENT_ADDRESS = "polluxClientAddress";
 
   final int epoch;
+  /** For how long brokers have held the request so far. Their holds share one limit. */
+  final long waitedMs;
   final String connectionId;
   /** The other end of the client's connection, which a message records as its born host. */
   final InetSocketAddress socketAddress;
@@ -40,6 +44,7 @@ final class Envelope {
   /** Reads an envelope. */
   Envelope(RemotingCommand envelope) throws RemotingCommandException, UnknownHostException {
     epoch = (int) Processors.numberOf(envelope, EPOCH);
+    waitedMs = Math.max(0, Processors.numberOf(envelope, WAITED_MS));
     connectionId = Processors.fieldOf(envelope, CONNECTION_ID);
     InetAddress host = InetAddress.getByAddress(NetUtil.createByteArrayFromIpAddressString(Processors.fieldOf(envelope, CLIENT_HOST)));
     socketAddress = new InetSocketAddress(host, (int) Processors.numberOf(envelope, CLIENT_PORT));
@@ -50,16 +55,18 @@ final class Envelope {
     request = RemotingCommand.decode(ByteBuffer.wrap(frame, Integer.BYTES, frame.length - Integer.BYTES));
   }
 
-  static RemotingCommand around(RemotingCommand request, Channel client, Subscription subscription, long ownId, int epoch) {
+  static RemotingCommand around(ClientRequest request, Subscription subscription, long ownId, int epoch) {
+    Channel client = request.connection.channel();
     RemotingCommand envelope = MasterClient.newRequest(CODE, ownId);
     InetSocketAddress socketAddress = (InetSocketAddress) client.remoteAddress();
     envelope.addExtField(EPOCH, String.valueOf(epoch));
+    envelope.addExtField(WAITED_MS, String.valueOf(Clock.monotonicMs() - request.arrivedMs));
     envelope.addExtField(CONNECTION_ID, client.id().asLongText());
     envelope.addExtField(CLIENT_HOST, NetUtil.toAddressString(socketAddress.getAddress()));
     envelope.addExtField(CLIENT_PORT, String.valueOf(socketAddress.getPort()));
     envelope.addExtField(CLIENT_ADDRESS, RemotingHelper.parseChannelRemoteAddr(client));
     if (subscription != null) subscription.addToEnvelope(envelope);
-    envelope.setBody(request.encode().array());
+    envelope.setBody(request.command.encode().array());
     return envelope;
   }
 }

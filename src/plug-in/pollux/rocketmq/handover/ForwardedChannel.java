@@ -34,6 +34,7 @@ final class ForwardedChannel extends EmbeddedChannel {
 
   /** The master epoch in which the request was forwarded. */
   final int epoch;
+  final long waitedMs;
   final Subscription subscription;
   private final SocketAddress client;
   private final AttributeMap attributes;
@@ -42,6 +43,7 @@ final class ForwardedChannel extends EmbeddedChannel {
   ForwardedChannel(Envelope envelope, Connection connection, Consumer<byte[]> onAnswer) {
     super(connection.id);
     epoch = envelope.epoch;
+    waitedMs = envelope.waitedMs;
     subscription = envelope.subscription;
     client = envelope.socketAddress;
     attributes = connection.attributes;

@@ -19,7 +19,7 @@ import pollux.rocketmq.requests.Processors;
  * A successor's end of forwarding. It gives the request in an {@link Envelope} to the broker as if the client had sent it directly. So the
  * ACL, the rate limits and the stored message see the client's account and address, and not those of the replaced master.
  *
- * <p>Invariant: only a broker of this set can name another client's address, because it has to send its key.
+ * <p>Invariant: only a sender with a key that the nodes have accepted for a broker of this set can name another client's address.
  */
 final class ForwardedRequests implements Processors.Interceptor {
   private static final int MOST_CONNECTIONS = 10_000;

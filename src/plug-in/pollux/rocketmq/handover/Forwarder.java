@@ -1,7 +1,6 @@
 package pollux.rocketmq.handover;
 
 import io.netty.buffer.Unpooled;
-import io.netty.channel.Channel;
 import java.util.concurrent.CompletableFuture;
 import java.util.function.Supplier;
 import org.apache.rocketmq.remoting.InvokeCallback;
@@ -48,16 +47,16 @@ final class Forwarder {
   }
 
   /** Completes once the client has the successor's answer, or exceptionally if there is none. */
-  CompletableFuture<Void> forward(Channel connection, RemotingCommand request, Subscription subscription, Successor successor) {
+  CompletableFuture<Void> forward(ClientRequest request, Subscription subscription, Successor successor) {
     Answer answer = new Answer();
     try {
-      client.invokeAsync(successor.address, Envelope.around(request, connection, subscription, ownId.get(), successor.epoch), TIMEOUT_MS, answer);
+      client.invokeAsync(successor.address, Envelope.around(request, subscription, ownId.get(), successor.epoch), TIMEOUT_MS, answer);
     } catch (Exception failure) {
       answer.operationFail(failure);
     }
     return answer.thenAccept(envelope -> {
       if (Processors.fieldOf(envelope, Envelope.EPOCH) == null) throw new IllegalStateException(envelope.getRemark());
-      if (envelope.getBody() != null) connection.writeAndFlush(Unpooled.wrappedBuffer(envelope.getBody()));
+      if (envelope.getBody() != null) request.connection.channel().writeAndFlush(Unpooled.wrappedBuffer(envelope.getBody()));
     });
   }
 }

@@ -7,6 +7,9 @@ final class Routing {
   /** The nodes route to a new master before they tell it of its role. A slave that is not told in this time was not elected. */
   static final long NOTICE_WITHIN_MS = 500;
 
+  /** A client that has given up may have sent its next message, which this one must not follow. */
+  static final long FORWARDS_WITHIN_MS = 2_500;
+
   enum Route {
     /** The broker serves the request, or refuses it, as it would without a handover. */
     HERE,
@@ -41,6 +44,7 @@ final class Routing {
       case BEING_PROMOTED:
         return holdIf(waitedMs < LONGEST_HOLD_MS);
       case REPLACED:
+        if (waitedMs >= FORWARDS_WITHIN_MS) return Route.HERE;
         return hasTriedSuccessor ? holdIf(waitedMs < LONGEST_HOLD_MS) : Route.FORWARD;
       case SLAVE:
         // A forwarded request shows that this broker was elected.

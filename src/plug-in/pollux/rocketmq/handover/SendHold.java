@@ -29,6 +29,9 @@ final class SendHold implements Processors.Interceptor {
   /** The master answers after this time even if a slave lags, so that the election has the rest of the hold. */
   private static final long LONGEST_DRAIN_MS = 500;
 
+  /** An election can outlast its hold, as under a new leader. */
+  private static final long ANNOUNCES_FOR_MS = 10_000;
+
   private static final class Hold {
     final MasterEpoch epoch;
     final long untilMs;
@@ -59,6 +62,12 @@ final class SendHold implements Processors.Interceptor {
     return current.epoch == epoch && Clock.monotonicMs() < current.untilMs;
   }
 
+  /** Whether the leader has announced an election in this epoch, and has not called it off. */
+  boolean announcesEndOf(MasterEpoch epoch) {
+    Hold current = hold;
+    return current.epoch == epoch && Clock.monotonicMs() < current.untilMs + ANNOUNCES_FOR_MS;
+  }
+
   void writeBegins() {
     writes.incrementAndGet();
   }
@@ -73,7 +82,7 @@ final class SendHold implements Processors.Interceptor {
     if (holdMs < 0) return stock.processor.processRequest(connection, request);
     MasterEpoch epoch = mastership.masterEpoch();
     if (epoch == null) return HeldAnswer.refusal(HeldAnswer.NOT_MASTER);
-    hold = new Hold(epoch, Clock.monotonicMs() + Math.min(holdMs, Routing.LONGEST_HOLD_MS));
+    hold = new Hold(holdMs > 0 ? epoch : null, Clock.monotonicMs() + Math.min(holdMs, Routing.LONGEST_HOLD_MS));
     if (holdMs > 0) onHold.run();
     if (holdMs > 0 && !drains(epoch)) return HeldAnswer.refusal(HeldAnswer.LOG_UNCONFIRMED);
     return RemotingCommand.createResponseCommand(ResponseCode.SUCCESS, null);

@@ -26,16 +26,26 @@ final class Standings {
     this.hold = hold;
   }
 
-  /** Null unless this broker has been replaced as the master since its start. */
+  /** Null unless this broker's last epoch as the master has ended in a handover. */
   Successor successor() {
     return successor;
   }
 
-  /** Called before the broker steps down or changes its master. Returns whether it is the master so far. */
+  /**
+   * Called before the broker steps down or changes its master. Returns whether it is the master so far.
+   *
+   * <p>A master that was taken for lost gets no successor. Sends that their clients have given up long ago may still reach it, and
+   * would be stored behind those clients' later messages.
+   */
   boolean noteMaster(String address, long brokerId, int epoch) {
-    boolean stepsDown = replication.masterEpoch() != null;
-    if (stepsDown || successor != null) successor = new Successor(address, brokerId, epoch, stepsDown ? Clock.monotonicMs() : successor.replacedMs);
-    return stepsDown;
+    MasterEpoch own = replication.masterEpoch();
+    if (own != null) {
+      boolean handsOver = hold.announcesEndOf(own) || replication.isStopping();
+      successor = handsOver ? new Successor(address, brokerId, epoch, Clock.monotonicMs()) : null;
+    } else if (successor != null) {
+      successor = new Successor(address, brokerId, epoch, successor.replacedMs);
+    }
+    return own != null;
   }
 
   /** The epoch begins a moment before RocketMQ changes the role that its processors read. */

@@ -116,8 +116,9 @@ async function retries(stage: Stage, logOffset: number): Promise<void> {
   await cut.heal();
   findings.expect(unconfirmed === null, `Go's unconfirmed retry is answered with ${unconfirmed?.code}`);
   findings.expect(atSlave === null, `a slave answers Go's retry with ${atSlave?.code}`);
+  // A slave that has just handed over forwards the retry, and returns the error of the unconfirmed one.
   findings.expect(
-    javaAtSlave?.code === RESPONSE.systemBusy,
+    javaAtSlave?.code === RESPONSE.systemBusy || javaAtSlave?.code === RESPONSE.systemError,
     `a slave answers Java's retry with ${javaAtSlave?.code}`,
   );
 }

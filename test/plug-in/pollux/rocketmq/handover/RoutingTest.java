@@ -35,6 +35,11 @@ class RoutingTest {
   }
 
   @Test
+  void aRequestThatItsClientMayHaveGivenUpIsNotForwarded() {
+    assertEquals(Route.HERE, Routing.of(RequestKind.SEND, Standing.REPLACED, Routing.FORWARDS_WITHIN_MS, false, false));
+  }
+
+  @Test
   void everyHoldEnds() {
     for (RequestKind kind : RequestKind.values()) {
       for (Standing standing : Standing.values()) {
