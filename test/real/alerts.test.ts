@@ -248,10 +248,15 @@ const WALKS: Readonly<Record<AlertCode, (name: string) => Promise<void>>> = {
   },
   coolingDown: async (name) => {
     await addGroup(name, { cooldownMs: 600_000 });
-    await server(`${name}-1`).kill();
-    await takesWrites(name);
-    await server(`${name}-1`).start();
-    await whole(name, 2);
+    // After three failovers in a row, a master has to be silent for 20 s.
+    for (const nth of [1, 2, 1]) {
+      await server(`${name}-${nth}`).kill();
+      await eventually('the master moves', async () =>
+        (await status()).groups.some(({ master }) => master?.replica === `${name}-${3 - nth}`),
+      );
+      await server(`${name}-${nth}`).start();
+      await whole(name, 2);
+    }
     server(`${name}-2`).signal('SIGSTOP');
     await type(await told(name, /To fail over at once, run: (pollux .*)$/));
     await eventually('the master moves', async () =>

@@ -63,20 +63,23 @@ test('a killed master is replaced although the group cools down, a silent one on
   await first.redis.start();
   await eventually('everybody is back', async () => isWhole(await ground.group(GROUP)));
   assert.match(await pollux('group', 'show', GROUP), /cool-down: +until .*pollux group acknowledge orders-a/);
-  const second = await master();
-  await second.redis.kill();
-  await eventually('a process that ended is no flapping', epochIs(3));
-  await second.redis.start();
-  await eventually('everybody is back', async () => isWhole(await ground.group(GROUP)));
+  // After three failovers in a row, a master has to be silent for 20 s.
+  for (const epoch of [3, 4]) {
+    const { redis } = await master();
+    await redis.kill();
+    await eventually('a process that ended is no flapping', epochIs(epoch));
+    await redis.start();
+    await eventually('everybody is back', async () => isWhole(await ground.group(GROUP)));
+  }
 
-  const third = await master();
-  third.redis.signal('SIGSTOP');
+  const silent = await master();
+  silent.redis.signal('SIGSTOP');
   await eventually('the alert is raised', async () => /coolingDown/.test(await pollux('status')));
-  assert.equal((await ground.group(GROUP)).epoch, 3);
+  assert.equal((await ground.group(GROUP)).epoch, 4);
   assert.match(await pollux('history', 'list'), /coolingDown/);
   await pollux('group', 'acknowledge', GROUP, '--reason', 'the switch was replaced');
-  await eventually('the failover follows', epochIs(4));
-  third.redis.signal('SIGCONT');
+  await eventually('the failover follows', epochIs(5));
+  silent.redis.signal('SIGCONT');
   await eventually('everybody is back', async () => isWhole(await ground.group(GROUP)));
   assert.match(await pollux('history', 'changes'), /acknowledged .*the switch was replaced/);
 });
