@@ -12,7 +12,7 @@ import { nodeName } from '../core/primitives/identifiers.ts';
 import { LIMITS } from '../core/primitives/limits.ts';
 import { accepted, type Result } from '../core/primitives/refusal.ts';
 import type { MetadataState } from '../core/state/state.ts';
-import { systemClock } from '../platform/clock.ts';
+import { systemClock, systemTimers } from '../platform/clock.ts';
 import { PEER_TIMING } from '../platform/peers/connection.ts';
 import { callPeer } from '../platform/peers/roll-call.ts';
 import { watchForProbes } from '../redis/probing-nodes.ts';
@@ -69,6 +69,7 @@ async function askServers({ configuration, state }: Survivor): Promise<ServerFin
 async function askBrokers({ configuration, state }: Survivor): Promise<BrokerFinding[]> {
   const accessOf = brokerAccessOf(configuration, secretsOf(configuration));
   const client = new BrokerClient({
+    timers: systemTimers,
     clock: systemClock(),
     accessOf: (address) => accessOf(state, address),
     dialGuard: {

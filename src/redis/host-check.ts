@@ -4,8 +4,8 @@
  * handshake or a login needs the server itself.
  */
 import type { HostState, ProbeOutcome } from '../core/detection/evidence.ts';
+import { checkHost } from '../core/detection/host-check.ts';
 import type { ClockPort, TimerPort } from '../core/node/ports.ts';
-import { checkHost } from '../net/outbound/host-check.ts';
 import type { OpenConnection, RedisConnection } from './connections.ts';
 
 const OVERDUE_MS = 50;

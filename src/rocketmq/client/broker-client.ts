@@ -16,7 +16,7 @@ import {
   type RocketmqPort,
   type RocketmqProbeAnswer,
 } from '../../core/leader/rocketmq-port.ts';
-import type { ClockPort } from '../../core/node/ports.ts';
+import type { ClockPort, TimerPort } from '../../core/node/ports.ts';
 import { LIMITS } from '../../core/primitives/limits.ts';
 import type { AddressFilter } from '../../net/inbound/address-ranges.ts';
 import { ConnectionBudget } from '../../net/inbound/budget.ts';
@@ -133,6 +133,7 @@ export type DialGuard = {
 
 type BrokerClientPorts = {
   readonly clock: ClockPort;
+  readonly timers: TimerPort;
   readonly dialGuard: DialGuard;
   readonly accessOf: (address: string) => BrokerAccess;
 };
@@ -170,6 +171,7 @@ export class BrokerClient implements RocketmqPort {
   readonly #sockets = new Set<Socket>();
   /** The number of requests in flight, by broker address. */
   readonly #out = new Map<string, number>();
+  readonly #timers: TimerPort;
   readonly #guard: DialGuard;
   readonly #accessOf: BrokerClientPorts['accessOf'];
   readonly #backoff = new DialBackoff();
@@ -187,7 +189,8 @@ export class BrokerClient implements RocketmqPort {
   #outTogether = 0;
   #isClosed = false;
 
-  constructor({ clock, dialGuard, accessOf }: BrokerClientPorts) {
+  constructor({ clock, timers, dialGuard, accessOf }: BrokerClientPorts) {
+    this.#timers = timers;
     this.#clock = clock;
     this.#guard = dialGuard;
     this.#accessOf = accessOf;
@@ -217,7 +220,7 @@ export class BrokerClient implements RocketmqPort {
 
   async #checkHost(endpoint: DialAddress, withinMs: number): Promise<RocketmqProbeAnswer> {
     const startedMs = this.#nowMs();
-    const host = await checkBrokerHost(endpoint, withinMs, this.#guard.mayDial, (socket) =>
+    const host = await checkBrokerHost(this.#timers, endpoint, withinMs, this.#guard.mayDial, (socket) =>
       this.#keep(socket),
     );
     if (host === null || this.#isClosed) return NEVER_SENT;

@@ -1,9 +1,9 @@
 /** Checks whether a broker's host is there. It uses bare TCP, because a TLS handshake needs the broker itself. */
 import type { Socket } from 'node:net';
 import type { HostState } from '../../core/detection/evidence.ts';
+import { checkHost } from '../../core/detection/host-check.ts';
+import type { TimerPort } from '../../core/node/ports.ts';
 import type { AddressFilter } from '../../net/inbound/address-ranges.ts';
-import { checkHost } from '../../net/outbound/host-check.ts';
-import { systemTimers } from '../../platform/clock.ts';
 import { type DialAddress, dial } from './dial.ts';
 
 const ATTEMPT_EVERY_MS = 100;
@@ -12,6 +12,7 @@ const ATTEMPT_TIMEOUT_MS = 250;
 
 /** Resolves with null if this node could not dial the host. */
 export function checkBrokerHost(
+  timers: TimerPort,
   endpoint: DialAddress,
   withinMs: number,
   mayDial: AddressFilter,
@@ -28,5 +29,5 @@ export function checkBrokerHost(
     if (dialled.kind === 'unreachable') return 'gone';
     return dialled.kind === 'outOfRange' || dialled.kind === 'notTried' ? null : 'there';
   };
-  return new Promise((resolve) => checkHost(systemTimers, attemptsAtMs, attempt, resolve));
+  return new Promise((resolve) => checkHost(timers, attemptsAtMs, attempt, resolve));
 }

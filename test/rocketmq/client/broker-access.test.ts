@@ -9,6 +9,7 @@ import { join } from 'node:path';
 import { after, type TestContext, test } from 'node:test';
 import { type ConnectionOptions, createServer, type TlsOptions } from 'node:tls';
 import type { BrokerAsk } from '../../../src/core/leader/rocketmq-port.ts';
+import { systemTimers } from '../../../src/platform/clock.ts';
 import { REFUSAL_LIMITS } from '../../../src/rocketmq/client/access-refusals.ts';
 import { AdminConnection } from '../../../src/rocketmq/client/admin-connection.ts';
 import type { BrokerAccess } from '../../../src/rocketmq/client/broker-access.ts';
@@ -50,6 +51,7 @@ async function sceneOf(t: TestContext, access: Partial<BrokerAccess>) {
   const broker = await ScriptedBroker.start(setup);
   const time = { monotonicMs: 0, wallMs: 0 };
   const client = new BrokerClient({
+    timers: systemTimers,
     clock: { now: () => time },
     dialGuard: { mayDial: () => true, mostRequests: 64, onWithheld: () => undefined },
     accessOf: () => ({ account: null, tls: null, settings: { account: 'ACCOUNT', tls: 'TLS' }, ...access }),

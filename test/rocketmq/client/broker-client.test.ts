@@ -5,6 +5,7 @@ import { Socket } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import type { BrokerAsk, RocketmqProbeAnswer } from '../../../src/core/leader/rocketmq-port.ts';
 import { LIMITS } from '../../../src/core/primitives/limits.ts';
+import { systemTimers } from '../../../src/platform/clock.ts';
 import { BrokerClient, type DialGuard, ROCKETMQ_LIMITS } from '../../../src/rocketmq/client/broker-client.ts';
 import { REQUEST, RESPONSE } from '../../../src/rocketmq/wire/codes.ts';
 import { type BrokerSetup, RUNNING } from '../../core/failover/rocketmq/broker-model.ts';
@@ -38,6 +39,7 @@ const SETUP: BrokerSetup = {
 const clock = { now: () => ({ monotonicMs: performance.now(), wallMs: 0 }) };
 const driver = (guard: Partial<DialGuard> = {}): BrokerClient =>
   new BrokerClient({
+    timers: systemTimers,
     clock,
     accessOf: () => ({ account: null, tls: null, settings: { account: 'account', tls: 'tls' } }),
     dialGuard: {

@@ -73,8 +73,8 @@ export function silenceSlave(world: BrokerTier, seed: number): void {
 const loseMasterHost: Fault = (world, pick) => {
   const { unreachableFrom } = masterOf(world);
   for (const node of NODES) unreachableFrom.add(node);
-  const forMs = pick([400, 700, 900, null]);
-  if (forMs === null) return;
+  const forMs = pick([400, 700, 900, Infinity]);
+  if (forMs === Infinity) return;
   world.run(forMs);
   unreachableFrom.clear();
 };

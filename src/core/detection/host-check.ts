@@ -1,13 +1,12 @@
 /** Finds out whether a host's kernel answers. Each attempt is a connection of its own, because a kernel repeats a lost SYN only after a second. */
-import type { HostState } from '../../core/detection/evidence.ts';
-import type { TimerPort } from '../../core/node/ports.ts';
+import type { HostState } from './evidence.ts';
 
 /** Dials the host once. Null says nothing about the host, as when this process has no file descriptor left. */
 type Attempt = (atMs: number) => Promise<HostState | null>;
 
 /** Calls `found` once: with `gone` if every attempt ends so, and else with the first other result. The returned function cancels the check. */
 export function checkHost(
-  timers: TimerPort,
+  timers: { after(delayMs: number, action: () => void): () => void },
   attemptsAtMs: readonly number[],
   attempt: Attempt,
   found: (host: HostState | null) => void,
