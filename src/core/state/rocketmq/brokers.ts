@@ -25,6 +25,7 @@ import {
 } from './broker-set-changes.ts';
 import { isDegraded } from './broker-set-queries.ts';
 import {
+  type Broker,
   type BrokerSet,
   brokerAddressSchema,
   brokerSettingsSchema,
@@ -183,6 +184,22 @@ const brokerSetNoteBrokerSchema = z.strictObject({
   gaps: recordedGapsSchema.nullish(),
 });
 
+function changeBroker(
+  store: MutableMetadata,
+  name: BrokerSet['name'],
+  brokerId: number,
+  change: (broker: Broker) => Broker,
+): Result<null> {
+  const found = requireBrokerSet(store, name);
+  if (!found.ok) return found;
+  const set = found.value;
+  const broker = set.brokers.get(brokerId);
+  if (broker === undefined)
+    return refused('invalidReplicas', `${name} has no broker ${brokerId}.`, { field: 'brokerId' });
+  changeBrokerSet(store, { ...set, brokers: new Map(set.brokers).set(brokerId, change(broker)) });
+  return accepted(null);
+}
+
 function brokerSetNoteBroker(
   store: MutableMetadata,
   {
@@ -195,15 +212,9 @@ function brokerSetNoteBroker(
     gaps,
   }: Replicated<typeof brokerSetNoteBrokerSchema>,
 ): Result<null> {
-  const found = requireBrokerSet(store, name);
-  if (!found.ok) return found;
-  const set = found.value;
-  const broker = set.brokers.get(brokerId);
-  if (broker === undefined)
-    return refused('invalidReplicas', `${name} has no broker ${brokerId}.`, { field: 'brokerId' });
-  const noted = patched(broker, { hasPlugIn, handsOver, minInSyncReplicas, settings, gaps });
-  changeBrokerSet(store, { ...set, brokers: new Map(set.brokers).set(brokerId, noted) });
-  return accepted(null);
+  return changeBroker(store, name, brokerId, (broker) =>
+    patched(broker, { hasPlugIn, handsOver, minInSyncReplicas, settings, gaps }),
+  );
 }
 
 /** Records that a node is about to suspend a broker's checks of transactions, or that this suspension has been undone. */
@@ -219,17 +230,11 @@ function brokerSetNoteChecks(
   store: MutableMetadata,
   { name, brokerId, untilWallMs, isSuspended }: Replicated<typeof brokerSetNoteChecksSchema>,
 ): Result<null> {
-  const found = requireBrokerSet(store, name);
-  if (!found.ok) return found;
-  const set = found.value;
-  const broker = set.brokers.get(brokerId);
-  if (broker === undefined)
-    return refused('invalidReplicas', `${name} has no broker ${brokerId}.`, { field: 'brokerId' });
-  // A later suspension may have begun while the earlier one was being undone.
-  if (!isSuspended && broker.checksSuspendedUntilWallMs !== untilWallMs) return accepted(null);
-  const noted = patched(broker, { checksSuspendedUntilWallMs: isSuspended ? untilWallMs : null });
-  changeBrokerSet(store, { ...set, brokers: new Map(set.brokers).set(brokerId, noted) });
-  return accepted(null);
+  return changeBroker(store, name, brokerId, (broker) => {
+    // A later suspension may have begun while the earlier one was being undone.
+    if (!isSuspended && broker.checksSuspendedUntilWallMs !== untilWallMs) return broker;
+    return patched(broker, { checksSuspendedUntilWallMs: isSuspended ? untilWallMs : null });
+  });
 }
 
 /** The feature level from which the tier records `handsOver` and suspended checks. */
