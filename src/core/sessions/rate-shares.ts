@@ -6,6 +6,7 @@ import type { RateRequest } from '../leader/session-requests.ts';
 import { FairQuota } from '../primitives/fair-limits.ts';
 import { type Ownership, ownershipOf } from '../state/applications/ownership.ts';
 import type { Command } from '../state/command.ts';
+import { masterAddressOf } from '../state/rocketmq/broker-set-queries.ts';
 import { isGroupOnRocketmq, isTopicOnRocketmq } from '../state/rocketmq/kind-queries.ts';
 import type { MetadataState } from '../state/state.ts';
 import { type RateShare, REPORT_LIMITS } from '../streams/session-messages.ts';
@@ -84,6 +85,22 @@ export class RateShares {
     for (const [name, { pool, member }] of places) if (!pool.members.has(member)) places.delete(name);
     if (places.size === 0) this.#clients.delete(client.client);
     else this.#clients.set(client.client, { places, heardMs: nowMs });
+  }
+
+  /**
+   * Answers a client of the Java library, or a broker's hook. A broker's shares belong to its set, so that a new master begins
+   * with those of the old one. Only a master that receives sends reports for the set.
+   */
+  askedByJava(request: RateRequest, monotonicMs: number, isCollecting: boolean): RateShare[] {
+    const address = request.caller?.role === 'broker' ? request.caller.address : undefined;
+    const set = address === undefined ? undefined : this.#state().registrations.get(address)?.name;
+    const client = set === undefined ? request.client : `broker set ${set}`;
+    const reports =
+      set === undefined || (request.names.length > 0 && masterAddressOf(this.#state(), set) === address);
+    const withinMs = request.rates.some(({ isHeldBack }) => isHeldBack) ? 0 : REPORT_LIMITS.holdMs;
+    if (reports)
+      this.report({ ...request, client, withinMs, isRocketmqClient: true }, monotonicMs, isCollecting);
+    return this.of(client);
   }
 
   of(client: string): RateShare[] {

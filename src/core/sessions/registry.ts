@@ -25,7 +25,6 @@ import { findGroup, findTopic } from '../state/queries.ts';
 import {
   type FailingSends,
   queueCount,
-  REPORT_LIMITS,
   type SessionAssignment,
   type SessionReport,
 } from '../streams/session-messages.ts';
@@ -128,13 +127,9 @@ export class SessionRegistry {
       case 'rateShares': {
         const client = `library ${request.client}`;
         if (request.caller !== undefined) this.#javaCallers.note(client, request.caller, now.monotonicMs);
-        const withinMs = request.rates.some(({ isHeldBack }) => isHeldBack) ? 0 : REPORT_LIMITS.holdMs;
-        this.#rates.report(
-          { ...request, client, withinMs, isRocketmqClient: true },
-          now.monotonicMs,
-          this.#isCollecting(now.monotonicMs),
-        );
-        this.#reply(requester, accepted({ kind: 'rateShares', shares: this.#rates.of(client) }));
+        const isCollecting = this.#isCollecting(now.monotonicMs);
+        const shares = this.#rates.askedByJava({ ...request, client }, now.monotonicMs, isCollecting);
+        this.#reply(requester, accepted({ kind: 'rateShares', shares }));
         return;
       }
       case 'javaCallers': {

@@ -135,10 +135,13 @@ export const isKeptFromMaster = ({ fork }: Broker): boolean =>
 /** The master's addresses, as sent to a slave. `haAddress` is null while that slave must not replicate. */
 type MasterAddresses = { readonly address: string; readonly haAddress: string | null };
 
-/**
- * The addresses of the master that a slave replicates from. For an elected master they come from its last
- * registration, even one as a slave. Without an elected master, the broker that is registered with id 0 is used.
- */
+/** The address of a set's elected master, or else that of the broker that is registered with id 0. */
+export function masterAddressOf(state: MetadataState, name: GroupName): string | undefined {
+  const set = state.brokerSets.get(name);
+  return (set && masterBrokerOf(set)?.address) ?? state.namedSets.get(name)?.addresses.get(0);
+}
+
+/** The addresses of the master that a slave replicates from. They come from its last registration, even one as a slave. */
 export function masterAddressesOf(
   state: MetadataState,
   name: GroupName,
@@ -146,7 +149,7 @@ export function masterAddressesOf(
 ): MasterAddresses | null {
   const set = state.brokerSets.get(name);
   const elected = set === undefined ? null : masterBrokerOf(set);
-  const address = elected?.address ?? state.namedSets.get(name)?.addresses.get(0);
+  const address = masterAddressOf(state, name);
   if (address === undefined || address === '') return null;
   const haAddress = state.registrations.get(address)?.haAddress ?? elected?.haAddress ?? null;
   if (haAddress === null) return null;

@@ -59,6 +59,8 @@ final class BrokerShares {
   boolean tryTake(String name, int messages) {
     Topic topic = topics.get(name);
     if (topic == null) return true;
+    // Idle time must not lower the first reported rate, because a new master would then lose its predecessor's share.
+    if (topic.isIdle()) topic.pacer.forgetRate();
     topic.usedNanos = System.nanoTime();
     return topic.pacer.tryTake(messages) == 0;
   }
@@ -86,8 +88,6 @@ final class BrokerShares {
     Map<String, Pacer> used = new HashMap<>();
     topics.forEach((name, topic) -> {
       if (!topic.isIdle()) used.put(name, topic.pacer);
-      // This starts a new measurement, so that the idle time does not lower the next reported rate.
-      else topic.pacer.use();
     });
     return used;
   }

@@ -111,7 +111,7 @@ async function sharesOfClient(call: RemotingCall, uses: Uses): Shares {
 
 /**
  * A broker gets a share of every limited topic of its set, so that it limits from the first send on, also as a new master. Only the
- * topics that it reports as in use take from the shares of others.
+ * topics that a master reports as in use take from the shares of others. For any other topic, a broker gets at least an equal share.
  */
 async function sharesOfBroker(call: RemotingCall, address: string, { names, rates }: Uses): Shares {
   const { gate, nodeApi } = call.listener;
@@ -130,13 +130,13 @@ async function sharesOfBroker(call: RemotingCall, address: string, { names, rate
     caller: { role: 'broker', address, refusedSends: refusedSendsIn(call.request.body, limited) },
   });
   if (!divided.ok) return divided;
-  const inUse = new Map(divided.value.map(({ name, perSecond }) => [name, perSecond]));
+  const ofSet = new Map(divided.value.map(({ name, perSecond }) => [name, perSecond]));
+  const inUse = new Set(names);
   return accepted(
-    [...limited].map(([name, { equalShare }]) => ({
-      name,
-      perSecond: inUse.get(name) ?? equalShare,
-      isLimit: true,
-    })),
+    [...limited].map(([name, { equalShare }]) => {
+      const share = ofSet.get(name) ?? equalShare;
+      return { name, perSecond: inUse.has(name) ? share : Math.max(share, equalShare), isLimit: true };
+    }),
   );
 }
 

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { consumerGroupName, topicName } from '../../../../src/core/primitives/identifiers.ts';
+import { accepted } from '../../../../src/core/primitives/refusal.ts';
 import { ownershipOf } from '../../../../src/core/state/applications/ownership.ts';
 import { refusedSendAlerts } from '../../../../src/governance/applications/refused-sends.ts';
 import { REQUEST, RESPONSE } from '../../../../src/rocketmq/wire/codes.ts';
@@ -18,7 +19,11 @@ const GROUPS = { streams: ['orders'], both: TOPICS, joined: [], unseen: [] };
 async function tierWithLimits(t: TestContext) {
   const world = new World();
   const { node } = world;
-  node.answer = (request) => (request.type === 'rateShares' ? world.ask(request) : assert.fail(request.type));
+  node.answer = (request) => {
+    if (request.type === 'readBarrier')
+      return accepted({ kind: 'current', index: node.state().appliedIndex });
+    return request.type === 'rateShares' ? world.ask(request) : assert.fail(request.type);
+  };
   for (const [group, topics] of Object.entries(GROUPS)) {
     const declared = {
       cluster,
@@ -53,7 +58,7 @@ async function tierWithLimits(t: TestContext) {
     const { code, body } = await client.ask(REQUEST.shareRates, { fields, body: Buffer.from(lines) });
     return code === RESPONSE.success ? String(body) : 'refused';
   };
-  return { store: node.store, world, shared, ask };
+  return { store: node.store, world, shared, ask, client };
 }
 
 test('a topic has shares only while it is on RocketMQ', async (t) => {
@@ -86,6 +91,25 @@ test('a broker learns the limits of its own topics, and takes a share only of th
   assert.equal(await ask({ client: 'one', kind: 'topic' }, 'bills'), 'bills 1000 true');
   assert.equal(await ask(broker, 'bills\norders'), 'bills 500 true');
   assert.equal(await ask({ broker: '10.1.0.8:10911' }, ''), 'refused');
+});
+
+test("a slave is ready with its master's share, and takes none from others", async (t) => {
+  const { ask, client } = await tierWithLimits(t);
+  const [master, slave, otherSet] = ['10.1.0.9:10911', '10.2.0.9:10911', '10.2.0.10:10911'];
+  for (const [name, address, brokerId] of [
+    ['set-b', otherSet, 0],
+    ['set-a', slave, 2],
+  ] as const) {
+    const caller = new BrokerCaller(client, { cluster, name, address });
+    const { code, remark } = await caller.register({ brokerId, topics: TOPICS });
+    assert.equal(code, RESPONSE.success, String(remark));
+  }
+  assert.equal(await ask({ broker: slave }, ''), 'bills 500 true');
+  assert.equal(await ask({ broker: master }, 'bills 800 false 1000'), 'bills 1000 true');
+  assert.equal(await ask({ broker: slave }, ''), 'bills 1000 true');
+  // A replaced master names its topics for some seconds more.
+  assert.equal(await ask({ broker: slave }, 'bills 0 false 1000'), 'bills 1000 true');
+  assert.equal(await ask({ broker: master }, 'bills 800 false 1000'), 'bills 1000 true');
 });
 
 test("a client cannot replace a broker's report by taking its id", async (t) => {

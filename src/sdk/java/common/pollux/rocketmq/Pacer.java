@@ -87,13 +87,19 @@ final class Pacer {
   synchronized void setShare(double share, boolean isLimit) {
     if (Double.isNaN(perSecond)) {
       tokens = 1;
-      filledNanos = windowNanos = System.nanoTime();
-      passed = 0;
-      measured = Double.NaN;
+      filledNanos = System.nanoTime();
+      forgetRate();
     } else fill();
     this.perSecond = share;
     this.isLimit = isLimit;
     settle();
+  }
+
+  /** Starts a new measurement. Until it has a result, the tier assumes that any rate may be needed. */
+  synchronized void forgetRate() {
+    windowNanos = System.nanoTime();
+    passed = 0;
+    measured = Double.NaN;
   }
 
   boolean hasLimit() {
