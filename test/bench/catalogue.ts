@@ -15,6 +15,7 @@ import { nearness } from './nearness.ts';
 import { plugIn } from './plug-in.ts';
 import { policies } from './policies.ts';
 import { protection } from './protection.ts';
+import { pulses } from './pulses.ts';
 import { rocketmq } from './rocketmq.ts';
 import { rocketmqFailover } from './rocketmq-failover.ts';
 import { rocketmqMass } from './rocketmq-mass.ts';
@@ -45,6 +46,7 @@ export const BENCHMARKS: Readonly<Record<string, Benchmark>> = {
   rocketmq,
   'rocketmq-failover': rocketmqFailover,
   'rocketmq-mass': rocketmqMass,
+  pulses,
   'plug-in': plugIn,
   nearness,
   governance,

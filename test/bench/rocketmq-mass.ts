@@ -2,22 +2,15 @@
  * The IDC with the masters of 50 RocketMQ sets is lost, and each of 5,000 topics has queues on every set. The time ends when the
  * brokers in the other IDC are masters, and both surviving name servers route writes to them. A client's own poll comes on top.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { setTimeout as pause } from 'node:timers/promises';
 import { z } from 'zod';
 import { REQUEST, RESPONSE } from '../../src/rocketmq/wire/codes.ts';
-import type { RocketmqTier } from '../interop/rocketmq/ground.ts';
-import type { TierStarter } from '../interop/rocketmq/prepare.ts';
 import { eventually, lookEvery } from '../support/eventually.ts';
-import { IDCS, type Idc } from '../support/ground.ts';
+import type { Idc } from '../support/ground.ts';
 import { bodyOf, type RemotingClient } from '../support/remoting-client.ts';
-import { createSites, type Sites } from '../support/sites.ts';
 import type { Benchmark, Outcome, Progress, Selection, Size } from './benchmark.ts';
 import { closing, type Defer } from './closing.ts';
-import { applyLayout, DISTANCE_NEEDS, type LayoutName, type Proxies } from './distance/layouts.ts';
-import { leaderAmong, leaderSiteOfRound, placeLeader } from './distance/leader.ts';
+import { DISTANCE_NEEDS } from './distance/layouts.ts';
+import { leaderAmong, leaderSiteOfRound } from './distance/leader.ts';
 import {
   connectTo,
   controllersOf,
@@ -26,9 +19,9 @@ import {
   tierStarters,
 } from './distance/rocketmq-tiers.ts';
 import { CLUSTER } from './distance/stand-in-broker.ts';
+import { type Plan, prepareStandIns, type Stage } from './distance/stand-in-sets.ts';
 import { holdsWithin } from './distance/within.ts';
 import { STOCK_JVM_OPTIONS } from './name-servers.ts';
-import { type Forked, forkBeside } from './processes/forked.ts';
 import { topicName } from './processes/rocketmq-registrations.ts';
 import { median } from './samples.ts';
 import { tableOf } from './table.ts';
@@ -38,7 +31,6 @@ const SIZES = {
   full: { sets: 50, topics: 5_000, rounds: 4, restMs: 30_000, stock: { jvmOptions: STOCK_JVM_OPTIONS } },
   tiny: { sets: 3, topics: 10, rounds: 1, restMs: 3_000, stock: {} },
 } as const satisfies Record<Size, unknown>;
-const START_WITHIN_MS = 600_000;
 /** Longer than the two minutes after which a stock server closes a silent broker's connection. */
 const GIVE_UP_MS = 150_000;
 const LOOK_EVERY_MS = 250;
@@ -48,62 +40,6 @@ const routeSchema = z.object({
   brokerDatas: z.array(z.object({ brokerAddrs: z.record(z.string(), z.string()) })),
   queueDatas: z.array(z.object({ perm: z.int() })),
 });
-
-type Plan = {
-  readonly sets: number;
-  readonly topics: number;
-  readonly restMs: number;
-  readonly layout: LayoutName;
-  readonly leaderSite: Idc;
-};
-type IdcBrokers = { readonly host: string; readonly process: Forked };
-type Stage = {
-  readonly sites: Sites;
-  readonly tier: RocketmqTier;
-  readonly brokers: Readonly<Record<Idc, IdcBrokers>>;
-  readonly proxies: Proxies;
-};
-
-async function prepare(startTier: TierStarter, plan: Plan, defer: Defer): Promise<Stage> {
-  const directory = mkdtempSync(join(tmpdir(), 'pollux-rocketmq-mass-'));
-  defer(() => rmSync(directory, { recursive: true, force: true }));
-  const sites = await createSites();
-  defer(sites.close);
-  const tier = await startTier(sites, directory);
-  defer(tier.close);
-  await placeLeader(sites, controllersOf(tier), plan.leaderSite);
-  const startBrokers = async (idc: Idc): Promise<IdcBrokers> => {
-    const { address: host, command } = await sites.host(idc, `brokers-${idc}`);
-    const forked = forkBeside('rocketmq-idc', command);
-    defer(forked.end);
-    const question = {
-      ask: 'start',
-      idc,
-      host,
-      nameServers: tier.nodes.map(({ nameServer }) => nameServer),
-      controllers: tier.nodes.map(({ controller }) => controller),
-      sets: plan.sets,
-      topics: plan.topics,
-    };
-    await forked.ask(question, z.literal(true), START_WITHIN_MS);
-    return { host, process: forked };
-  };
-  const brokers = { 'idc-a': await startBrokers('idc-a'), 'idc-b': await startBrokers('idc-b') };
-  const arrangeSets = () =>
-    eventually('all sets have their master in idc-a, and their slave in sync', async () => {
-      const answers = await Promise.all(
-        IDCS.map((idc) => brokers[idc].process.ask({ ask: 'arrange' }, z.boolean())),
-      );
-      return answers.every(Boolean);
-    });
-  const proxies = await applyLayout(sites, plan.layout, defer);
-  // The load of the first registrations can cause an election.
-  await placeLeader(sites, controllersOf(tier), plan.leaderSite);
-  await arrangeSets();
-  await pause(plan.restMs);
-  await arrangeSets();
-  return { sites, tier, brokers, proxies };
-}
 
 /** Tells whether the topic's route has every set as writable, and with its master at `host`. */
 async function routesTo(
@@ -171,7 +107,7 @@ async function measure(size: Size, progress: Progress, selection: Selection): Pr
     for (const [system, startTier] of starters) {
       const plan = { sets, topics, restMs, layout: selection.layout, leaderSite: leaderSiteOfRound(round) };
       const loss = await closing(async (defer) => {
-        const stage = await prepare(startTier, plan, defer);
+        const stage = await prepareStandIns(startTier, plan, defer);
         progress(`round ${round}, ${system}: ${sets} sets have registered ${topics} topics each`);
         return loseIdc(stage, plan, defer);
       });

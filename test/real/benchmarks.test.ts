@@ -33,6 +33,7 @@ const BY_HAND_ONLY: readonly string[] = [
   'rocketmq',
   'rocketmq-failover',
   'rocketmq-mass',
+  'pulses',
   'nearness',
 ];
 

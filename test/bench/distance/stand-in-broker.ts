@@ -22,7 +22,13 @@ export const CLUSTER = 'mass';
 /** Each set has one broker in each IDC, with these ids at the controller. */
 const BROKER_IDS = { 'idc-a': 1, 'idc-b': 2 } as const;
 /** The periods of `docs/concepts/two-datacentres.md`. Only registrations, which have a megabyte each, keep RocketMQ's default. */
-const PERIODS_MS = { heartbeat: 1_000, role: 1_000, leader: 2_000, registration: 30_000 } as const;
+const PERIODS_MS = {
+  pulse: 100,
+  heartbeat: 1_000,
+  role: 1_000,
+  leader: 2_000,
+  registration: 30_000,
+} as const;
 const TIMEOUTS_MS = { heartbeat: 3_000, controller: 3_000, registration: 24_000 } as const;
 /** The end of the commit log, which is the same at all brokers. */
 const MAX_OFFSET = 1_000;
@@ -122,6 +128,17 @@ export class StandInBroker {
     if (!isMaster)
       await this.#askLeader(REQUEST.controllerElectMaster, { brokerId: this.#id, designateElect: true });
     return isMaster;
+  }
+
+  /** From now on, this broker sends the pulses of pollux's plug-in while it is the master. */
+  startPulses(): void {
+    const { set, controllers } = this.#plan;
+    const fields = fieldsOf({ brokerName: set, brokerId: this.#id });
+    void repeat(PERIODS_MS.pulse, () => {
+      if (this.#masterSinceWallMs === null) return;
+      for (const controller of controllers)
+        this.#connectionTo(controller).tell({ code: REQUEST.pulse, fields });
+    });
   }
 
   /** Takes the first answer that names a leader, so a lost controller does not hold the search up. */

@@ -1,4 +1,4 @@
-/** The stand-in brokers of one IDC, for `bench rocketmq-mass`. Every broker has all topics. */
+/** The stand-in brokers of one IDC, for `bench rocketmq-mass` and `bench pulses`. Every broker has all topics. */
 import { z } from 'zod';
 import { CLUSTER, StandInBroker } from '../distance/stand-in-broker.ts';
 import { answerQuestions } from './forked.ts';
@@ -22,6 +22,7 @@ const question = z.discriminatedUnion('ask', [
   z.strictObject({ ask: z.literal('arrange') }),
   /** The answer has the wall time at which each master among these brokers took its role. */
   z.strictObject({ ask: z.literal('masters') }),
+  z.strictObject({ ask: z.literal('pulse') }),
 ]);
 
 const brokers: StandInBroker[] = [];
@@ -55,6 +56,9 @@ answerQuestions(question, async (asked) => {
       return start(asked);
     case 'arrange':
       return (await Promise.all(brokers.map((broker) => broker.arrange()))).every(Boolean);
+    case 'pulse':
+      for (const broker of brokers) broker.startPulses();
+      return true;
     case 'masters':
       return brokers.flatMap(({ masterSinceWallMs }) => masterSinceWallMs ?? []);
   }
