@@ -41,7 +41,7 @@ usage: deploy/test.sh [--all] [--long [PART...]]
     topics           The SDK and the gateway on real Redis, RocketMQ and Kafka, and topics that move between them.
                      Also the archive under faults. After a change to src/sdk, src/gateway, src/archive or src/governance.
     soak             Random faults and operators' actions under stock clients, for 90 minutes: alerts, lost messages, and the nodes' memory.
-                     Also grey faults of Redis groups, and ten minutes of heavy load that must page nobody.
+                     Also grey faults of Redis groups, and forty minutes of heavy load that must cause no page and no failover.
                      After a change to alerts, failover or drills.
     kubernetes       The Helm chart under real kubelets, by its guide: changed values, drains, lost volumes and zones, an upgrade.
                      Needs cgroups of version 1, and the machine for itself. After a change to the chart, the image or that guide.
