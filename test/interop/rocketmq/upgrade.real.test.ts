@@ -43,8 +43,6 @@ const RELEASE = LAST_RELEASE.commit;
 const SET = SET_OF_THREE.name;
 /** Further acknowledged writes that each Redis producer has to get after each step. */
 const ENOUGH_WRITES = 10;
-/** The election raises the old master's `transactionTimeOut`. If that broker is restarting when it is due, the restoration takes five minutes. */
-const RESTORED_WITHIN_MS = 360_000;
 
 const upgradedNodes = new Set<string>();
 let formerBuild: FormerBuild | null = null;
@@ -170,14 +168,10 @@ async function upgradeAll(ground: RocketmqGround, traffic: Traffic, findings: Fi
     await pollux(ground, 'broker-set', 'elect', SET, '--to', String(ids.get(successor.address)));
   });
   await step(master.name, () => replaceJar(ground, master));
-  await eventually(
-    "doctor accepts the brokers' settings",
-    async () => {
-      assert.match(await doctorOutput(ground), /^ok +broker settings/m);
-      return true;
-    },
-    RESTORED_WITHIN_MS,
-  );
+  await eventually("doctor accepts the brokers' settings", async () => {
+    assert.match(await doctorOutput(ground), /^ok +broker settings/m);
+    return true;
+  });
   await step('archiver', traffic.team.upgradeArchiver);
   await pager.judge(ground);
   await step('lost IDC', () => loseIdcOfMaster(ground, traffic.clients));

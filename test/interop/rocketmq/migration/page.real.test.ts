@@ -79,9 +79,13 @@ async function moveFailover(scene: Scene): Promise<void> {
 }
 
 function assertFileKeepsMove(scene: Scene): void {
-  const rewritten = configOf(scene, HOSTS.master);
-  assert.match(rewritten, /^startAcceptSendRequestTimeStamp=/m, 'the planned move has rewritten the file');
-  assert.ok(!rewritten.includes(STOCK), 'the rewritten file names the stock name server');
+  const file = configOf(scene, HOSTS.master);
+  assert.doesNotMatch(
+    file,
+    /^startAcceptSendRequestTimeStamp=[1-9]/m,
+    'the planned move has closed the master',
+  );
+  assert.ok(!file.includes(STOCK), 'the file names the stock name server');
 }
 
 async function assertDoctorAgrees({ reader }: Scene): Promise<void> {

@@ -1,16 +1,13 @@
 /** Files that differ for a cause which the plug-in does not know. Only its comparison of the replicas can find them. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { eventually } from '../../../../support/eventually.ts';
 import type { Broker } from '../../broker.ts';
 import { awaitQueueEnd, type Batch, bodyText, createTopic, hasTopic, reportOf, send } from './requests.ts';
-import { SET, type Stage, type StagedRow } from './stage.ts';
+import type { Stage, StagedRow } from './stage.ts';
 import { bornTimeOf, changeBornTime, changeByte, logContains, shortenQueue } from './store-files.ts';
 
 const SLAVE_DIFFERS = 'brokerDiverged';
 /** The nodes refuse a member for its fault, and any other slave for being no member. */
 const REFUSED_ELECTION = /^pollux: (notCaughtUp: .*reports the fault|notInSyncStateSet:)/m;
-/** Two rounds of comparison, and the pause before a repair. */
-const STEADY_MS = 25_000;
 
 async function awaitFault({ findings }: Stage, broker: Broker, fault: string): Promise<boolean> {
   const sinceMs = Date.now();
@@ -97,22 +94,11 @@ async function damagedMaster(stage: Stage): Promise<void> {
   const { first, second, findings, ground } = stage;
   const batch = await storeAtBoth(stage, 'damaged-master');
   const body = bodyText(batch.name, 20);
-  const setEpoch = async () => (await stage.detail()).controlled?.syncStateSetEpoch;
-  const epochBefore = await setEpoch();
   changeByte(first, body);
-  await awaitFault(stage, first, 'logDamaged');
-  await sleep(STEADY_MS);
-  const { inSync } = await ground.state(SET);
-  findings.expect(
-    (await setEpoch()) === epochBefore,
-    `the sync state set has changed, and is now [${inSync}]`,
-  );
+  await stage.awaitSuccessor();
   findings.expect(logContains(second, body), "the slave has copied the master's damaged message");
   const { fault } = await reportOf(second);
-  findings.expect(fault === undefined, `the slave with the good copy reports ${fault}`);
-
-  await stage.elect(second);
-  await stage.awaitWrites(second);
+  findings.expect(fault === undefined, `the broker with the good copy reports ${fault}`);
   const handler = await stage.startHandler({ topic: batch.topic });
   await handler.readToEnd(second);
   handler.expectAll(batch, 'messages at the successor of a master with a damaged log');
@@ -122,7 +108,7 @@ async function damagedMaster(stage: Stage): Promise<void> {
 
 /** The time at which a message was sent has no checksum, so only the two slaves' agreement shows that the master's copy is the wrong one. */
 async function outvotedMaster(stage: Stage): Promise<void> {
-  const { first, second, findings, ground } = stage;
+  const { first, findings, ground } = stage;
   const slaves = ground.brokers.filter((broker) => broker !== first);
   const batch = { topic: 'outvoted-master', name: 'only', count: 1 };
   await createTopic(first, batch.topic);
@@ -131,24 +117,15 @@ async function outvotedMaster(stage: Stage): Promise<void> {
   const body = bodyText(batch.name, 0);
   const bornTime = bornTimeOf(first, body);
   changeBornTime(first, body);
-  // The slave that compares first reports a fault, and leaves the sync state set until both slaves have outvoted the master.
-  // The master can report its damage before that slave has left. So the test also waits for the end of the slave's fault.
-  const hasFaultySlave = async (): Promise<boolean> =>
-    (await Promise.all(slaves.map(reportOf))).some(({ fault }) => fault !== undefined);
-  await eventually('a slave finds that its log differs', hasFaultySlave);
-  if (!(await awaitFault(stage, first, 'logDamaged'))) return;
-  await eventually('no slave reports a fault', async () => !(await hasFaultySlave()));
-  await stage.awaitMembers(ground.brokers.length);
+  const successor = await stage.awaitSuccessor();
   for (const slave of slaves)
     findings.expect(
       bornTimeOf(slave, body) === bornTime,
       `${slave.name} has copied the master's changed byte`,
     );
 
-  await stage.elect(second);
-  await stage.awaitWrites(second);
   const handler = await stage.startHandler({ topic: batch.topic });
-  await handler.readToEnd(second);
+  await handler.readToEnd(successor);
   handler.expectAll(batch, 'messages at the successor of an outvoted master');
   await eventually('the old master has repaired its log', () => bornTimeOf(first, body) === bornTime);
 }
@@ -199,6 +176,6 @@ export const RETURNING_SLAVE: StagedRow = {
 
 export const DAMAGED_MASTER: StagedRow = {
   name: 'master-with-changed-byte',
-  what: "the slave keeps its good copy of a message that is damaged in the master's log, and stays a member",
+  what: "the slave keeps its good copy of a message that is damaged in the master's log, and replaces that master",
   run: damagedMaster,
 };

@@ -155,6 +155,17 @@ export class Stage {
     this.findings.progress(`${broker.name} is the master`);
   }
 
+  /** Waits until the nodes have replaced the first master, and returns its successor once that takes writes. */
+  async awaitSuccessor(): Promise<Broker> {
+    const successor = await eventually('the nodes have replaced the first master', async () => {
+      const master = await this.ground.master(SET);
+      return master === this.first ? null : master;
+    });
+    await this.awaitElected(successor);
+    await this.awaitWrites(successor);
+    return successor;
+  }
+
   async awaitWrites(master: Broker): Promise<void> {
     await eventually(`${master.name} takes writes`, async () => {
       await send(master, { topic: SET, name: 'trial', count: 1 });

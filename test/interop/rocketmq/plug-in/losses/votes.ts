@@ -60,27 +60,24 @@ async function idOf({ ground }: Stage, broker: Broker): Promise<number> {
   return must((await ground.state(SET)).ids.get(broker.address), 'each broker has an id');
 }
 
-/** Returns false if a slave has lost its copy before the alert has named the master. */
+/** Returns false if a slave has lost its copy before the nodes have replaced the master. */
 async function awaitMasterBlamed(
   stage: Stage,
   hasLostCopy: () => boolean | Promise<boolean>,
 ): Promise<boolean> {
-  const master = new RegExp(`^(Broker|Master) ${await idOf(stage, stage.first)} `);
   await eventually(
-    'the alert names the master, or a slave loses its copy',
-    async () => (await hasLostCopy()) || master.test(await alertText(stage, 'messagesUnreadable')),
+    'the master is replaced, or a slave loses its copy',
+    async () => (await hasLostCopy()) || (await stage.ground.master(SET)) !== stage.first,
   );
-  if (!(await hasLostCopy())) await stage.awaitMembers(stage.ground.brokers.length);
   const isLost = await hasLostCopy();
   stage.findings.expect(!isLost, "a slave has replaced its good copy with the master's");
   return !isLost;
 }
 
 async function expectAtSuccessor(stage: Stage, batch: Batch): Promise<void> {
-  await stage.elect(stage.second);
-  await stage.awaitWrites(stage.second);
+  const successor = await stage.awaitSuccessor();
   const handler = await stage.startHandler({ topic: batch.topic });
-  await handler.readToEnd(stage.second);
+  await handler.readToEnd(successor);
   handler.expectAll(batch, 'messages at the successor of a master whose copy was wrong');
 }
 
@@ -253,6 +250,7 @@ async function formerJar(stage: Stage): Promise<void> {
   await eventually('the slave with the former jar has repaired its log', () => logContains(first, body));
   await ground.whole();
   findings.expect((await reportOf(thirdOf(stage))).fault === undefined, 'the master reports a fault');
+  await stage.elect(second);
   await expectAtSuccessor(stage, batch);
 }
 
