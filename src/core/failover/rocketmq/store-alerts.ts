@@ -105,7 +105,7 @@ function reportedUnfitness(sets: SetContext, set: BrokerSet, now: Instant): stri
   );
   if (found.length === 0) return null;
   const nextStep = found.every(({ kind }) => kind === DISK_FULL)
-    ? 'Free space on its disk; it then copies from its master again.'
+    ? 'Free space on its disk, and restart it if a write has failed. It then copies from its master again.'
     : "Read the lines of its broker.log that begin with 'pollux:'.";
   return `${found.map(({ sentence }) => sentence).join(' ')} Such a broker is not elected. ${nextStep}`;
 }

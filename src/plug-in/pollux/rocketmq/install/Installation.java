@@ -152,6 +152,7 @@ public final class Installation implements BrokerAttachedPlugin {
     ReviveService.installIn(broker);
     timers.install(replication, diskRoom::wouldLose);
     ServiceThreads.checkNames(broker);
+    brokerStore.failedWrites.watchThreads();
     addPutHooks(redeliveries, diskRoom);
     return true;
   }

@@ -272,11 +272,16 @@ public final class ConsentHAService extends AutoSwitchHAService implements Role 
   private void begin(int masterEpoch) {
     if (epoch != null) epoch.end();
     // A master that is elected again keeps its log, and so any hole in it.
-    WriteCheck writeCheck = epoch == null ? new WriteCheck(brokerStore.log, () -> BrokerLog.LOG.error(HOLE_IN_LOG)) : epoch.writeCheck;
+    WriteCheck writeCheck = epoch == null ? new WriteCheck(brokerStore.log, this::noteHole) : epoch.writeCheck;
     MasterEpoch next = new MasterEpoch(masterEpoch, getLocalBrokerId(), defaultMessageStore, writeCheck, this::lacksMembers);
     next.commit(broker.getReplicasManager().getSyncStateSet());
     epoch = next;
     gate.open();
+  }
+
+  private void noteHole() {
+    brokerStore.failedWrites.note();
+    BrokerLog.LOG.error(HOLE_IN_LOG);
   }
 
   void stepDown() {

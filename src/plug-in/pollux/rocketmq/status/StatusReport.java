@@ -70,8 +70,8 @@ public final class StatusReport {
     OwnFault.Fault known = fault.current();
     MasterEpoch epoch = role.masterEpoch();
     Following following = role.following();
-    if (epoch != null && epoch.writeCheck.findsHole()) {
-      addFault(command, DISK_FULL, "a write to its log has failed, probably because its disk is full");
+    if ((epoch != null && epoch.writeCheck.findsHole()) || store.failedWrites.hasFailed()) {
+      addFault(command, DISK_FULL, "a write to its log has failed, probably because its disk is full, so it needs a restart");
     } else if (following != null && store.isUnwritable()) {
       addFault(command, DISK_FULL, "its disk is full or cannot be written, so it has stopped replicating");
     } else if (epoch != null && store.isUnwritable()) {

@@ -15,6 +15,7 @@ public final class BrokerStore {
   public final ConsumeQueues queues;
   public final RemovedEntries removedEntries;
   public final LastDispatch lastDispatch;
+  public final FailedWrites failedWrites = new FailedWrites();
   public final DeletedTopics deletedTopics;
   /** The offset of the log up to which the queues were last found equal to a master's, since the broker's start. */
   public volatile long queuesEqualUpTo;

@@ -5,7 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { mountSmallDisk } from '../../../../support/disk-fault.ts';
 import { eventually } from '../../../../support/eventually.ts';
 import type { Broker } from '../../broker.ts';
-import { type Batch, send } from './requests.ts';
+import { type Batch, reportOf, send } from './requests.ts';
 import type { Stage, StagedRow } from './stage.ts';
 import { storedTimerProgressMs } from './store-files.ts';
 
@@ -103,8 +103,12 @@ function fillDiskBesideSlave(stage: Stage): Promise<void> {
     await stage.awaitMembers(2);
     const { acknowledged, makeRoom } = await sendToFullDisk(stage, topic);
     await expectNoLoss(stage, stage.first, topic, acknowledged);
-    await stage.second.kill();
     makeRoom();
+    // The failed write may have ended any thread of that broker.
+    await awaitReaction(stage);
+    const fault = stage.second.isRunning() ? (await reportOf(stage.second)).fault : 'diskFull';
+    stage.findings.expect(fault === 'diskFull', 'the broker counts as fit again without a restart');
+    await stage.second.kill();
   });
 }
 
