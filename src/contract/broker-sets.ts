@@ -134,6 +134,8 @@ const brokerSchema = z.object({
       maxOffset: decimalSchema,
       confirmOffset: decimalSchema,
       ageMs: millisecondsSchema,
+      /** True from the start of an orderly stop until the broker's connection has closed; otherwise omitted. */
+      stopping: z.boolean().optional(),
     })
     .nullable(),
   /**

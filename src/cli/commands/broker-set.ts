@@ -375,6 +375,11 @@ function brokerTable(paint: Paint, { brokers }: BrokerSetDetail): string {
     },
     (role) => paint.warning(role),
   );
+  const roleText = ({ role, heartbeat }: BrokerAnswer): string => {
+    // A script that waits for "in sync" after a restart must not accept the old process.
+    if (heartbeat?.stopping === true && role !== 'master') return paint.warning('stopping');
+    return role === 'outside' ? paint.warning(roles[role]) : roles[role];
+  };
   const furthest = brokers.find(({ role }) => role === 'master')?.heartbeat?.maxOffset ?? null;
   return table(
     paint,
@@ -383,7 +388,7 @@ function brokerTable(paint: Paint, { brokers }: BrokerSetDetail): string {
       broker.id === null ? '' : String(broker.id),
       broker.site ?? paint.warning('unknown'),
       broker.address,
-      broker.role === 'outside' ? paint.warning(roles[broker.role]) : roles[broker.role],
+      roleText(broker),
       heardText(paint, broker),
       broker.heartbeat === null ? '' : String(broker.heartbeat.epoch),
       broker.heartbeat?.maxOffset ?? '',

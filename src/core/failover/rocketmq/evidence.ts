@@ -307,6 +307,8 @@ export type BrokerEvidenceRow = {
     readonly maxOffset: bigint;
     readonly confirmOffset: bigint;
     readonly ageMs: number;
+    /** The broker has begun an orderly stop, and is still connected. */
+    readonly stopping?: true;
   } | null;
   /** The election priority in the newest heartbeat. */
   readonly priority?: number;
@@ -348,6 +350,7 @@ export function brokerEvidenceRows(
     }));
     if (own === null) return rows;
     const { heardAtMs, closedAtMs, heartbeat } = own;
+    const isClosed = closedAtMs !== null;
     const said =
       heartbeat === null
         ? null
@@ -356,8 +359,8 @@ export function brokerEvidenceRows(
             maxOffset: heartbeat.maxOffset,
             confirmOffset: heartbeat.confirmOffset,
             ageMs: monotonicMs - heartbeat.atMs,
+            ...(heartbeat.plugIn.isStopping && !isClosed && { stopping: true as const }),
           };
-    const isClosed = closedAtMs !== null;
     const row = {
       ref,
       observer: self,

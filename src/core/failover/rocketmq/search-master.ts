@@ -435,7 +435,9 @@ function giveUp(
   const isUnfit = objectionOf(search.wanted) !== null;
   const code =
     (problem !== null || isUnfit) && search.reason === 'operator' ? 'notCaughtUp' : 'brokerUnreachable';
-  const nextStep = isUnfit ? ` ${acceptLoss(set)}` : '';
+  const isStopping = search.wanted !== null && read.get(search.wanted)?.isStopping === true;
+  const remedy = isStopping ? 'Start that broker again once its process has ended.' : acceptLoss(set);
+  const nextStep = isUnfit ? ` ${remedy}` : '';
   sets.answerAll(run, refused(code, `No master was elected for broker set ${set.name}: ${why}.${nextStep}`));
 }
 

@@ -176,6 +176,8 @@ final class DefaultClients implements TransactionListener {
 
   @Override
   public LocalTransactionState checkLocalTransaction(MessageExt message) {
+    long number = numberOf(message);
+    if (handled.values().stream().anyMatch(numbers -> numbers.contains(number))) faults.add("transaction " + number + " is committed again");
     return LocalTransactionState.COMMIT_MESSAGE;
   }
 

@@ -1,6 +1,7 @@
 package pollux.rocketmq.handover;
 
 import io.netty.channel.ChannelHandlerContext;
+import java.util.concurrent.ExecutorService;
 import org.apache.rocketmq.broker.BrokerController;
 import org.apache.rocketmq.remoting.protocol.RemotingCommand;
 import org.apache.rocketmq.remoting.protocol.RequestCode;
@@ -45,6 +46,11 @@ final class ClientRequests {
         @Override
         public boolean handlesRejections() {
           return !standings.isMaster();
+        }
+
+        @Override
+        public ExecutorService threadsInPlaceOf(ExecutorService stockThreads) {
+          return new PatientThreads(stockThreads, standings::isRoleChanging);
         }
       }, kind.codes);
     }

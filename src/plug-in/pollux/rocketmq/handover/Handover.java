@@ -10,6 +10,7 @@ import org.apache.rocketmq.common.ThreadFactoryImpl;
 import org.apache.rocketmq.remoting.RPCHook;
 import org.apache.rocketmq.remoting.RemotingClient;
 import pollux.rocketmq.membership.SlaveHosts;
+import pollux.rocketmq.progress.FinishedTransactions;
 import pollux.rocketmq.role.ConsentHAService;
 import pollux.rocketmq.role.ControllerLink;
 import pollux.rocketmq.role.FencingReplicasManager;
@@ -33,7 +34,7 @@ public final class Handover implements FencingReplicasManager.Listener {
   public Handover(BrokerController broker, ConsentHAService replication, ControllerLink link, SlaveHosts hosts, RemotingClient client) {
     this.broker = broker;
     Forwarder forwarder = new Forwarder(client, replication::getLocalBrokerId);
-    hold = new SendHold(replication, () -> link.possibleSuccessors().forEach(address -> connections.execute(() -> forwarder.connectTo(address))));
+    hold = new SendHold(broker, replication, () -> link.possibleSuccessors().forEach(address -> connections.execute(() -> forwarder.connectTo(address))));
     standings = new Standings(broker.getMessageStoreConfig(), replication, link, hold);
     RecentClients recentClients = new RecentClients(broker.getBrokerConfig().getBrokerName());
     clientRequests = new ClientRequests(broker, standings, hold, forwarder, recentClients);
@@ -47,11 +48,12 @@ public final class Handover implements FencingReplicasManager.Listener {
     broker.setShutdownHook(stop);
   }
 
-  /** Has to follow all other interceptors of clients' requests, so that it runs before them. */
+  /** Has to follow all other interceptors of clients' requests, so that it runs before them. The broker must not have a role yet. */
   public void interceptRequests() {
-    hold.installIn(broker);
+    hold.install();
     forwardedRequests.install();
     clientRequests.install();
+    Rehearsal.run(broker);
   }
 
   public void shutdown() {
@@ -69,6 +71,8 @@ public final class Handover implements FencingReplicasManager.Listener {
   public void beforeFollowing(String masterAddress, long masterId, int masterEpoch) {
     if (!standings.noteMaster(masterAddress, masterId, masterEpoch)) return;
     BrokerLog.LOG.info("pollux: broker {} at {} replaces this master in epoch {}.", masterId, masterAddress, masterEpoch);
+    // In 5.5 the thread that stores these notes spins once no more follow.
+    FinishedTransactions.forget(broker);
     for (long delayMs : END_POLLS_AFTER_MS) timer.schedule(() -> LongPolls.endAll(broker), delayMs, TimeUnit.MILLISECONDS);
   }
 }

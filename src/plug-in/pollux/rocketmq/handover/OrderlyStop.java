@@ -61,7 +61,8 @@ final class OrderlyStop implements RPCHook, ShutdownHook {
     long leftMs = Math.min(beganMs, replacedMs) + LONGEST_WAIT_MS - Clock.monotonicMs();
     if (leftMs <= 0) return;
     BrokerLog.LOG.info("pollux: this broker stops once its clients have moved to its successor, in {} ms at the latest.", leftMs);
-    Clock.waitWhile(() -> recentClients.mayStillSend(replacedMs, Clock.monotonicMs()), leftMs);
+    // If the successor is lost, there is nobody to forward to, and the set may need this broker's restart.
+    Clock.waitWhile(() -> !link.isSetMasterless() && recentClients.mayStillSend(replacedMs, Clock.monotonicMs()), leftMs);
   }
 
   private synchronized void handOver() {

@@ -13,6 +13,7 @@ import org.apache.rocketmq.remoting.protocol.ResponseCode;
 import org.apache.rocketmq.store.PutMessageStatus;
 import pollux.rocketmq.membership.MasterEpoch;
 import pollux.rocketmq.membership.Mastership;
+import pollux.rocketmq.progress.FinishedTransactions;
 import pollux.rocketmq.requests.HeldAnswer;
 import pollux.rocketmq.requests.Processors;
 import pollux.rocketmq.support.Clock;
@@ -29,7 +30,7 @@ final class SendHold implements Processors.Interceptor {
   /** The master answers after this time even if a slave lags, so that the election has the rest of the hold. */
   private static final long LONGEST_DRAIN_MS = 500;
 
-  /** An election can outlast its hold, as under a new leader. */
+  /** An election can outlast its hold. It can even be committed after the leader has given it up, and has ended the hold. */
   private static final long ANNOUNCES_FOR_MS = 10_000;
 
   private static final class Hold {
@@ -42,18 +43,20 @@ final class SendHold implements Processors.Interceptor {
     }
   }
 
+  private final BrokerController broker;
   private final Mastership mastership;
   private final Runnable onHold;
   /** The clients' writes that are being appended to the log. */
   private final AtomicInteger writes = new AtomicInteger();
   private volatile Hold hold = new Hold(null, 0);
 
-  SendHold(Mastership mastership, Runnable onHold) {
+  SendHold(BrokerController broker, Mastership mastership, Runnable onHold) {
+    this.broker = broker;
     this.onHold = onHold;
     this.mastership = mastership;
   }
 
-  void installIn(BrokerController broker) {
+  void install() {
     Processors.intercept(broker, this, RequestCode.UPDATE_BROKER_CONFIG);
   }
 
@@ -62,7 +65,7 @@ final class SendHold implements Processors.Interceptor {
     return current.epoch == epoch && Clock.monotonicMs() < current.untilMs;
   }
 
-  /** Whether the leader has announced an election in this epoch, and has not called it off. */
+  /** Whether the leader has announced an election in this epoch lately. */
   boolean announcesEndOf(MasterEpoch epoch) {
     Hold current = hold;
     return current.epoch == epoch && Clock.monotonicMs() < current.untilMs + ANNOUNCES_FOR_MS;
@@ -82,7 +85,7 @@ final class SendHold implements Processors.Interceptor {
     if (holdMs < 0) return stock.processor.processRequest(connection, request);
     MasterEpoch epoch = mastership.masterEpoch();
     if (epoch == null) return HeldAnswer.refusal(HeldAnswer.NOT_MASTER);
-    hold = new Hold(holdMs > 0 ? epoch : null, Clock.monotonicMs() + Math.min(holdMs, Routing.LONGEST_HOLD_MS));
+    hold = new Hold(epoch, Clock.monotonicMs() + Math.min(holdMs, Routing.LONGEST_HOLD_MS));
     if (holdMs > 0) onHold.run();
     if (holdMs > 0 && !drains(epoch)) return HeldAnswer.refusal(HeldAnswer.LOG_UNCONFIRMED);
     return RemotingCommand.createResponseCommand(ResponseCode.SUCCESS, null);
@@ -91,6 +94,7 @@ final class SendHold implements Processors.Interceptor {
   private boolean drains(MasterEpoch epoch) throws InterruptedException, ExecutionException {
     long deadlineMs = Clock.monotonicMs() + LONGEST_DRAIN_MS;
     Clock.waitWhile(() -> writes.get() > 0, LONGEST_DRAIN_MS);
+    FinishedTransactions.store(broker);
     CompletableFuture<PutMessageStatus> confirmation = epoch.awaitWholeLog();
     try {
       return confirmation.get(deadlineMs - Clock.monotonicMs(), TimeUnit.MILLISECONDS) == PutMessageStatus.PUT_OK;

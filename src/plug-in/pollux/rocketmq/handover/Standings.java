@@ -12,6 +12,8 @@ import pollux.rocketmq.support.Clock;
 final class Standings {
   /** Clients poll their routes every 30 s, and a poll at a lost node fails. */
   private static final long FORWARDS_FOR_MS = 120_000;
+  /** In this time a new master loads its code, starts its services, and is compared with its slaves. */
+  private static final long SETTLES_WITHIN_MS = 10_000;
 
   private final MessageStoreConfig settings;
   private final ConsentHAService replication;
@@ -51,6 +53,12 @@ final class Standings {
   /** The epoch begins a moment before RocketMQ changes the role that its processors read. */
   boolean isMaster() {
     return replication.masterEpoch() != null && settings.getBrokerRole() != BrokerRole.SLAVE;
+  }
+
+  /** A slave counts too, because it may be elected at any moment. */
+  boolean isRoleChanging() {
+    MasterEpoch epoch = replication.masterEpoch();
+    return epoch == null || epoch.ageMs() < SETTLES_WITHIN_MS || hold.isOn(epoch);
   }
 
   Standing current() {

@@ -71,6 +71,16 @@ public final class Membership {
   private volatile Set<Long> awaited = Collections.emptySet();
   private volatile long confirmOffset;
 
+  /** Takes a membership of no log through the steps of a promotion, so that the JVM has linked their code. */
+  public static void rehearse() {
+    Membership scratch = new Membership(1, () -> 0, offset -> {}, () -> false);
+    scratch.commit(Collections.singleton(1L), 1, 0);
+    scratch.acknowledged(2, 0, Fitness.FIT, 0);
+    scratch.propose(false);
+    scratch.checkLag(0, 0);
+    new WaitingSends().answer(0);
+  }
+
   /** Nothing further is confirmed until {@link #commit} has named the members. */
   Membership(long self, LongSupplier logEnd, LongConsumer onConfirm, BooleanSupplier lacksMembers) {
     this.self = self;

@@ -5,7 +5,6 @@ import java.util.stream.Collectors;
 import org.apache.rocketmq.broker.BrokerController;
 import org.apache.rocketmq.broker.offset.ConsumerOffsetManager;
 import org.apache.rocketmq.broker.processor.PopReviveService;
-import org.apache.rocketmq.broker.transaction.queue.TransactionalMessageServiceImpl;
 import org.apache.rocketmq.common.MixAll;
 import org.apache.rocketmq.common.PopAckConstants;
 import org.apache.rocketmq.remoting.protocol.RemotingCommand;
@@ -76,10 +75,7 @@ public final class ServiceProgress {
     for (PopReviveService service : broker.getAckMessageProcessor().getPopReviveServices()) {
       PrivateFields.setReviveOffset(service, NO_OFFSET);
     }
-    // These notes say which transactions are finished, and their commits may have been truncated since.
-    if (broker.getTransactionalMessageService() instanceof TransactionalMessageServiceImpl) {
-      ((TransactionalMessageServiceImpl) broker.getTransactionalMessageService()).getDeleteContext().clear();
-    }
+    FinishedTransactions.forget(broker);
     ConsumerOffsetManager offsets = broker.getConsumerOffsetManager();
     boolean hasLowered = false;
     for (Map.Entry<String, ? extends Map<Integer, Long>> row : offsets.getOffsetTable().entrySet()) {

@@ -17,9 +17,9 @@ public final class Processors {
     public final NettyRequestProcessor processor;
     public final ExecutorService threads;
 
-    private Stock(Pair<NettyRequestProcessor, ExecutorService> pair) {
-      processor = pair.getObject1();
-      threads = pair.getObject2();
+    private Stock(NettyRequestProcessor processor, ExecutorService threads) {
+      this.processor = processor;
+      this.threads = threads;
     }
   }
 
@@ -30,6 +30,11 @@ public final class Processors {
     /** Whether this interceptor also gets the requests that the processor rejects. Otherwise the broker answers them with SYSTEM_BUSY. */
     default boolean handlesRejections() {
       return false;
+    }
+
+    /** The threads that run this interceptor, and the requests that it resumes. */
+    default ExecutorService threadsInPlaceOf(ExecutorService stockThreads) {
+      return stockThreads;
     }
   }
 
@@ -78,7 +83,8 @@ public final class Processors {
 
   private static void intercept(RemotingServer server, Interceptor interceptor, int code) {
     Pair<NettyRequestProcessor, ExecutorService> registered = server.getProcessorPair(code);
-    Stock stock = new Stock(registered == null ? server.getDefaultProcessorPair() : registered);
+    if (registered == null) registered = server.getDefaultProcessorPair();
+    Stock stock = new Stock(registered.getObject1(), interceptor.threadsInPlaceOf(registered.getObject2()));
     server.registerProcessor(code, new NettyRequestProcessor() {
       @Override
       public RemotingCommand processRequest(ChannelHandlerContext connection, RemotingCommand request) throws Exception {

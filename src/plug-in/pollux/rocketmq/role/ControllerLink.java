@@ -54,6 +54,7 @@ public final class ControllerLink {
     volatile boolean isBeingPulsed;
     /** Whether the node knows a broker that can replace this stopping master. Null until it has said so. */
     volatile Boolean seesSuccessor;
+    volatile boolean seesNoMaster;
 
     Node(String address) {
       this.address = address;
@@ -107,6 +108,10 @@ public final class ControllerLink {
   public boolean expectsSuccessor() {
     boolean isDenied = nodes.values().stream().anyMatch(node -> Boolean.FALSE.equals(node.seesSuccessor));
     return !isDenied || nodes.values().stream().anyMatch(node -> Boolean.TRUE.equals(node.seesSuccessor));
+  }
+
+  public boolean isSetMasterless() {
+    return nodes.values().stream().anyMatch(node -> node.answers && node.seesNoMaster);
   }
 
   /** Each node has a thread of its own here, because a lost one blocks it until the connection has timed out. */
@@ -214,6 +219,7 @@ public final class ControllerLink {
     possibleSuccessors = fields.containsKey("successors") ? Arrays.asList(fields.get("successors").split(",")) : Collections.emptyList();
     node.wantsPulses = Boolean.parseBoolean(fields.get("wantsPulses"));
     if (fields.containsKey("hasSuccessor")) node.seesSuccessor = Boolean.valueOf(fields.get("hasSuccessor"));
+    node.seesNoMaster = fields.get("masterBrokerId") == null;
     int masterEpoch = Integer.parseInt(fields.get("masterEpoch"));
     replication.masterAddress.answered(masterEpoch, fields.get("haServerAddr"));
     MasterEpoch epoch = replication.masterEpoch();

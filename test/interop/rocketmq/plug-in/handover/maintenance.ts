@@ -1,5 +1,6 @@
 /** Brokers are stopped and masters are moved, and applications with default settings notice nothing. */
 import { must } from '../../../../../src/core/primitives/assert.ts';
+import { eventually } from '../../../../support/eventually.ts';
 import { type ManualPager, startManualPager } from '../../../../support/manual-pager.ts';
 import { giveMqadminItsAccount } from '../../acl-tables.ts';
 import type { Broker } from '../../broker.ts';
@@ -16,6 +17,13 @@ const BOTH_RELEASES: readonly ApplicationPlan[] = [
   { version: 'newest', kinds: [...KINDS, 'timer'], styles: ['push', 'orderly', 'pop'] },
 ];
 
+/** RocketMQ's own values, where the other tests have gentler ones. */
+const DEFAULTS = {
+  waitTimeMillsInSendQueue: 200,
+  transactionOpBatchInterval: 3_000,
+  transactionOpMsgMaxSize: 4_096,
+};
+
 /** The key of an ordered message selects among the queues of both sets. */
 const pairAndSingle: GroundPlanner = () => ({
   sets: [
@@ -23,7 +31,7 @@ const pairAndSingle: GroundPlanner = () => ({
       name: 'set-a',
       version: 'newest',
       idcs: ['idc-a', 'idc-b'],
-      settings: { totalReplicas: 2, minInSyncReplicas: 1 },
+      settings: { ...DEFAULTS, totalReplicas: 2, minInSyncReplicas: 1 },
     },
     {
       name: 'set-b',
@@ -38,10 +46,20 @@ async function stopMaster(ground: RocketmqGround, findings: Findings): Promise<v
   const applications = new Applications();
   try {
     await applications.start(ground, [
-      { version: 'newest', kinds: ['ordered', 'transaction'], styles: ['orderly'] },
+      {
+        version: 'newest',
+        kinds: ['plain', 'async', 'batch', 'ordered', 'transaction'],
+        styles: ['orderly'],
+      },
     ]);
     const stoppedMs = Date.now();
-    await (await ground.master('set-a')).stop();
+    const master = await ground.master('set-a');
+    const exit = master.stop();
+    await eventually('the master is replaced', async () => (await ground.master('set-a')) !== master);
+    const shown = await pollux(ground, 'broker-set', 'show', 'set-a');
+    // The broker exits early if its clients have just polled their routes.
+    findings.expect(shown.includes(' stopping ') || !master.isRunning() || shown.includes('gone'), shown);
+    await exit;
     findings.figure('the broker has exited after', Date.now() - stoppedMs, 'ms');
     await applications.judge('SIGTERM', findings);
     await applications.finish(findings);
@@ -117,7 +135,7 @@ async function restartAllAndRotate(ground: RocketmqGround, findings: Findings): 
 
 export const STOPPED_MASTER: Row = {
   name: 'stopped-master',
-  what: 'a master gets SIGTERM; no send of a default producer fails, and every key keeps its queue and its order',
+  what: 'a master gets SIGTERM; no send of a default producer fails, no transaction is delivered twice, and every key keeps its queue and its order',
   at: 'pollux',
   ground: pairAndSingle,
   run: stopMaster,
