@@ -5,6 +5,7 @@ import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicLong;
 import org.apache.rocketmq.remoting.RemotingClient;
 import pollux.rocketmq.ShareRequest.Share;
 
@@ -19,6 +20,8 @@ final class BrokerShares {
    * make a send wait.
    */
   private static final double BURST_SECONDS = 1;
+  /** The sends that a handover has held reach the successor at once. So a new master also gets the share of that time. */
+  private static final double HANDOVER_SECONDS = 2;
   /** A topic's use is no longer reported to the tier after this time without a counted send. */
   private static final long IDLE_NANOS = TimeUnit.SECONDS.toNanos(3);
   /**
@@ -29,6 +32,7 @@ final class BrokerShares {
 
   private final class Topic {
     final Pacer pacer = new Pacer(BURST_SECONDS, news::release);
+    final AtomicLong spareMessages = new AtomicLong();
     volatile long usedNanos = System.nanoTime() - IDLE_NANOS;
 
     Topic(Share share) {
@@ -56,13 +60,16 @@ final class BrokerShares {
     return topics.containsKey(name);
   }
 
-  boolean tryTake(String name, int messages) {
+  boolean tryTake(String name, int messages, boolean isNewMaster) {
     Topic topic = topics.get(name);
     if (topic == null) return true;
-    // Idle time must not lower the first reported rate, because a new master would then lose its predecessor's share.
-    if (topic.isIdle()) topic.pacer.forgetRate();
+    if (topic.isIdle()) {
+      // Idle time must not lower the first reported rate, because a new master would then lose its predecessor's share.
+      topic.pacer.forgetRate();
+      topic.spareMessages.set((long) (HANDOVER_SECONDS * topic.pacer.perSecond()));
+    }
     topic.usedNanos = System.nanoTime();
-    return topic.pacer.tryTake(messages) == 0;
+    return topic.pacer.tryTake(messages) == 0 || (isNewMaster && topic.spareMessages.addAndGet(-messages) >= 0);
   }
 
   /** Starts the thread that polls the tier for shares as long as the broker runs. */
@@ -92,11 +99,14 @@ final class BrokerShares {
     return used;
   }
 
+  void adopt(Map<String, Share> shares) {
+    topics.keySet().retainAll(shares.keySet());
+    shares.forEach((name, share) -> topics.computeIfAbsent(name, unused -> new Topic(share)).pacer.setShare(share.perSecond, true));
+  }
+
   private void refresh(RemotingClient client, String address, Map<String, Pacer> used) {
     try {
-      Map<String, Share> shares = new ShareRequest().with("broker", address).withRefusals(refusals.report()).send(client, used);
-      topics.keySet().retainAll(shares.keySet());
-      shares.forEach((name, share) -> topics.computeIfAbsent(name, unused -> new Topic(share)).pacer.setShare(share.perSecond, true));
+      adopt(new ShareRequest().with("broker", address).withRefusals(refusals.report()).send(client, used));
       answeredNanos = System.nanoTime();
       hasWarned = false;
     } catch (Exception failure) {

@@ -24,6 +24,7 @@ public final class LosslessPlugIn extends AbstractPluginMessageStore {
     Installation installation = Installation.begin(context, store, getClass());
     broker = installation.broker;
     RateLimitHook.forwardsSends = installation::forwardsSends;
+    RateLimitHook.isNewMaster = installation::isNewMaster;
   }
 
   /** The broker calls this method first, right after it has stored the wrapper and before it passes the store on. */

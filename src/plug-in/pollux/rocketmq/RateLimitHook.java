@@ -53,8 +53,9 @@ public final class RateLimitHook implements RPCHook {
     }
   }
 
-  /** A send that a replaced master forwards counts at its successor. The broker creates this hook itself, so the field is static. */
+  /** A send that a replaced master forwards counts at its successor. The broker creates this hook itself, so these fields are static. */
   static volatile BooleanSupplier forwardsSends = () -> false;
+  static volatile BooleanSupplier isNewMaster = () -> false;
 
   private final RefusalCounts refusals = new RefusalCounts();
   private final BrokerShares shares = new BrokerShares(refusals);
@@ -102,7 +103,7 @@ public final class RateLimitHook implements RPCHook {
     if (isPaced(properties, topic) || group.startsWith(BROKER_GROUP)) return null;
     boolean isBatch = Boolean.parseBoolean(header.get(hasShortNames ? "m" : "batch"));
     int messages = isBatch ? messagesIn(request.getBody()) : 1;
-    if (shares.tryTake(topic, messages)) return null;
+    if (shares.tryTake(topic, messages, isNewMaster.getAsBoolean())) return null;
     if (!group.equals(NODE_GROUP)) refusals.add(topic, remoteAddress, messages, request.isOnewayRPC());
     return topic;
   }

@@ -67,6 +67,11 @@ public final class Handover implements FencingReplicasManager.Listener {
     return standings.current() == Routing.Standing.REPLACED;
   }
 
+  /** A forwarded send can reach a successor before the notice of its election. */
+  public boolean isNewMaster() {
+    return standings.isRoleChanging() && standings.current() != Routing.Standing.HOLDING_MASTER;
+  }
+
   @Override
   public void beforeFollowing(String masterAddress, long masterId, int masterEpoch) {
     if (!standings.noteMaster(masterAddress, masterId, masterEpoch)) return;

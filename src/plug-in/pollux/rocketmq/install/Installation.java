@@ -106,6 +106,11 @@ public final class Installation implements BrokerAttachedPlugin {
     return handover != null && handover.forwardsSends();
   }
 
+  /** Whether the broker may be getting the sends that a handover has held. */
+  public boolean isNewMaster() {
+    return handover != null && handover.isNewMaster();
+  }
+
   private void onTopicCleared(String topic) {
     Following following = replication.following();
     if (following != null) following.offsets.forgetTopic(topic);

@@ -102,6 +102,10 @@ final class Pacer {
     measured = Double.NaN;
   }
 
+  double perSecond() {
+    return perSecond;
+  }
+
   boolean hasLimit() {
     return isLimit;
   }
