@@ -47,7 +47,8 @@ export class Admission {
           .whenCurrent()
           .then((isCurrent) => (isCurrent ? this.admit(call, run) : notCurrent(request.code)));
       if (!admitsEveryHost(nodeApi.state())) {
-        this.#ports.onRefusedHost(channel.host, objection);
+        // A connection that was reset before the node accepted it has no address, which says nothing against its host.
+        if (channel.host !== '') this.#ports.onRefusedHost(channel.host, objection);
         return failure(RESPONSE.noPermission, `${options.self} refused ${channel.host}: ${objection}`);
       }
     }
