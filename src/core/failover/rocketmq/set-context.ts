@@ -398,9 +398,13 @@ export class SetContext {
     return now.monotonicMs - this.#connectedAtMs(ref) < this.masterSilenceMs(set, ref);
   }
 
-  /** Whether the master appears dead. During a cool-down, a lost host does not shorten its detection time. */
+  /**
+   * Whether the master appears dead. During a cool-down, a lost host does not shorten its detection time. Neither does it for the only
+   * member: that broker would still count as heard, and so would be lost and elected again without a pause.
+   */
   masterSuspicion(set: BrokerSet, ref: BrokerRef, now: Instant): BrokerSuspicion {
     const isHostGone =
+      set.syncStateSet.length > 1 &&
       this.hosts.finding(ref, this.heardAtMs(ref), now) === 'gone' &&
       hurriesWhenGone(set) &&
       cooldownSilenceOfSet(this.context.state(), set, now.wallMs) === 0;

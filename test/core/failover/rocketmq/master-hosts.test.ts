@@ -34,6 +34,16 @@ describe('a lost host', () => {
     world.judge();
   });
 
+  test('of the only member leaves the set without a master once, and not again and again', () => {
+    const world = runningSet(HANDS_OVER);
+    for (const id of [2, 3]) world.kill(id);
+    world.until(() => world.set.syncStateSet.length === 1, 'the master is alone', 20_000);
+    const { masterEpoch } = world.set;
+    loseHost(world);
+    world.run(5_000);
+    assert.deepEqual([world.set.master, world.set.masterEpoch], [null, masterEpoch + 1]);
+  });
+
   test('that takes the leader with it is replaced as soon as a new one leads', () => {
     const seeds = Array.from({ length: 6 }, (_, index) => index + 1);
     const worlds = seeds
