@@ -410,7 +410,9 @@ function giveUp(
       run.search = { ...search, collection: collect(sets, set, search, now, judgeAgain) };
       return;
     }
-    loseMaster(sets, set, run, search, candidates, why, now);
+    // A master that one node still reaches would be elected again at once, and then be found dead again.
+    if (search.evidence.some(({ verdict }) => verdict === 'alive')) confirmAgainLater(set, run, now);
+    else loseMaster(sets, set, run, search, candidates, why, now);
     return;
   }
   if (
@@ -453,8 +455,12 @@ function waitForStoppedIdc(
     `(${successors.map(({ id, site }) => `${id} in ${site}`).join(', ')}) is in an IDC where automatic action is stopped. Lift that stop; to see who set it, run 'pollux automation list'.`;
   sets.context.alerts.raise('automaticStopped', aboutBrokerSet(set.key), message, now);
   noteSuspicion(sets, set, run, { outcome: 'automaticStopped', detail: message }, now);
+  confirmAgainLater(set, run, now);
+}
+
+/** Requires a new confirmation, after a pause. Otherwise every answer would start another search. */
+function confirmAgainLater(set: BrokerSet, run: SetRun, now: Instant): void {
   run.search = null;
-  // Require a new confirmation, after a pause. Otherwise every answer would start another search.
   run.death = null;
   run.nextRoundMs = now.monotonicMs + set.detectionMs;
 }
