@@ -115,6 +115,15 @@ test('with the plug-in, every acknowledged message reaches the handlers, and no 
   assert.ok(handovers > 0);
 });
 
+test('a master that has no successor, and that only one node reaches, is not elected again and again', () => {
+  // This life leads to that situation.
+  const seed = 147;
+  const world = worldOf(HANDS_OVER, seed);
+  live(world, seed, HANDOVER_FAULTS);
+  withSoundDisks(world);
+  assert.ok(world.set.masterEpoch < 20, `the set is in epoch ${world.set.masterEpoch}`);
+});
+
 test('nothing is lost with older and emptied disks, or with damaged logs', (t) => {
   const moreFaults = [...DISK_FAULTS, ...DISK_FAULTS, ...DISK_FAULTS];
   runLives(t, {

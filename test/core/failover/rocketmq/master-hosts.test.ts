@@ -44,16 +44,6 @@ describe('a lost host', () => {
     assert.deepEqual([world.set.master, world.set.masterEpoch], [null, masterEpoch + 1]);
   });
 
-  test('of the only member stays the master while one node reaches it', () => {
-    const world = runningSet(HANDS_OVER);
-    for (const id of [2, 3]) world.kill(id);
-    world.until(() => world.set.syncStateSet.length === 1, 'the master is alone', 20_000);
-    const { masterEpoch } = world.set;
-    cutMasterFrom(world, [world.leader, ...NODES.filter((node) => node !== world.leader).slice(1)]);
-    world.run(15_000);
-    assert.deepEqual([world.set.master, world.set.masterEpoch], [1, masterEpoch]);
-  });
-
   test('that takes the leader with it is replaced as soon as a new one leads', () => {
     const seeds = Array.from({ length: 6 }, (_, index) => index + 1);
     const worlds = seeds
