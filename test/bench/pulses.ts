@@ -56,8 +56,9 @@ async function measure(size: Size, progress: Progress, selection: Selection): Pr
     peer,
     ratio: figure / peer,
     unit: 'percent of a core',
-    met: figure - peer <= GOAL_PERCENT,
-    goal: `the pulses of ${sets} masters take at most ${GOAL_PERCENT}% of a core at a node`,
+    // Pulses cannot save time, so a lower figure shows that the noise was larger than their cost.
+    met: figure >= peer && figure - peer <= GOAL_PERCENT,
+    goal: `the pulses of ${sets} masters take at most ${GOAL_PERCENT}% of a core at a node, and more than the noise`,
     comparedWith: 'the same nodes and brokers without pulses',
     details: { rows },
     table: tableOf(rows),
