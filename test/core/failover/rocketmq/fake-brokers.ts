@@ -325,11 +325,11 @@ export class FakeBroker {
 
   /**
    * What 1004 comes to at a listener. Where an old master may not know of its successor,
-   * the first answer on a connection holds it, and says nothing to others.
+   * the first answer on a connection holds it, and says nothing to others. A broker that hands over gets the true answer.
    */
   learn(set: BrokerSet, node: NodeName): void {
     const connection = `${node} ${this.channels.get(node)}`;
-    const isFirst = this.#heldIn.get(connection) !== set.masterEpoch;
+    const isFirst = !this.handsOver && this.#heldIn.get(connection) !== set.masterEpoch;
     this.#heldIn.set(connection, set.masterEpoch);
     if (!isFirst || set.master === this.id || this.masterEpoch >= set.masterEpoch) this.heed(set);
     else if (this.role === 'master')

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict';
 import { describe, it, type TestContext } from 'node:test';
 import { groupName } from '../../../../src/core/primitives/identifiers.ts';
+import { FEATURE_LEVEL } from '../../../../src/core/state/state-parts.ts';
 import { REQUEST, RESPONSE } from '../../../../src/rocketmq/wire/codes.ts';
 import { BrokerCaller, type Place } from '../../../support/broker-caller.ts';
 import { eventually } from '../../../support/eventually.ts';
@@ -187,6 +188,21 @@ describe('register controlled broker', () => {
       // It registers as a slave: nobody needs to be held.
       await a.register({ brokerId: idA });
       const { fields } = await b.replicaInfo();
+      assert.deepEqual([fields.get('masterEpoch'), fields.get('masterBrokerId')], ['2', `${idB}`]);
+    });
+
+    it('names the successor at once to an old master that holds sends for it', async (t) => {
+      const listener = await opened(t);
+      listener.node.store.featureLevel = FEATURE_LEVEL;
+      const a = await listener.broker(A);
+      const idA = await a.applyForId();
+      const idB = await (await listener.broker(B)).applyForId();
+      const name = groupName('broker-a');
+      listener.node.apply({ type: 'brokerSet.noteBroker', name, brokerId: idA, handsOver: true });
+      elect(listener.node, name, idA, 1);
+      await a.register();
+      elect(listener.node, name, idB, 2);
+      const { fields } = await a.replicaInfo();
       assert.deepEqual([fields.get('masterEpoch'), fields.get('masterBrokerId')], ['2', `${idB}`]);
     });
 

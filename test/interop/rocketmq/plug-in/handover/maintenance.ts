@@ -75,7 +75,7 @@ let clientProperties = {};
 const securedSets: GroundPlanner = async (directory, sites) => {
   const { broker, nodes, client } = everythingSigned(directory);
   const { properties, listenerTls, tls } = mutualTls(directory);
-  const settings = { ...broker, totalReplicas: 2, minInSyncReplicas: 1, timerWheelEnable: true };
+  const settings = { ...broker, ...DEFAULTS, totalReplicas: 2, minInSyncReplicas: 1, timerWheelEnable: true };
   const set = (name: SetPlan['name'], idcs: SetPlan['idcs']): SetPlan => ({
     name,
     version: 'newest',
