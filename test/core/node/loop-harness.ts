@@ -26,6 +26,8 @@ export const PLACES = [
 
 const TICK_MS = 10;
 const PROBE_EVERY_MS = 100;
+/** No time passes while the queue is drained, so an endless exchange would hang the test. */
+const MOST_STEPS_AT_ONCE = 200_000;
 export const CLIENT_POLL_MS = 3_000;
 
 type Disk = { restored: RestoredLog };
@@ -262,7 +264,10 @@ export class LoopHarness {
   }
 
   #drain(): void {
-    for (let next = this.#queue.shift(); next !== undefined; next = this.#queue.shift()) next();
+    for (let steps = 0; this.#queue.length > 0; steps += 1) {
+      if (steps === MOST_STEPS_AT_ONCE) throw new Error('the nodes keep each other busy without a pause');
+      this.#queue.shift()?.();
+    }
   }
 
   #onDisk(node: NodeName, write: () => void): void {
