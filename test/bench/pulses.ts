@@ -1,6 +1,10 @@
-/** What the pulses of many RocketMQ masters cost the nodes. The same stand-in brokers first send none, and then ten a second each. */
+/**
+ * What the pulses of many RocketMQ masters cost the nodes. Windows with and without pulses alternate, because the machine's speed
+ * drifts by more than that cost.
+ */
 import { setTimeout as pause } from 'node:timers/promises';
 import { z } from 'zod';
+import { HURRIES_FOR_MS } from '../../src/core/detection/pulse-watch.ts';
 import { must } from '../../src/core/primitives/assert.ts';
 import { lookEvery } from '../support/eventually.ts';
 import type { Benchmark, Outcome, Progress, Selection, Size } from './benchmark.ts';
@@ -9,48 +13,47 @@ import { DISTANCE_NEEDS } from './distance/layouts.ts';
 import { polluxStarter } from './distance/rocketmq-tiers.ts';
 import { prepareStandIns, type Stage } from './distance/stand-in-sets.ts';
 import { scheduledTimeMs } from './processes/processor-time.ts';
-import { mean } from './samples.ts';
+import { mean, median } from './samples.ts';
 import { tableOf } from './table.ts';
 
 const GOAL_PERCENT = 10;
 const SIZES = {
-  full: { sets: 100, restMs: 15_000, windowMs: 30_000 },
-  tiny: { sets: 3, restMs: 500, windowMs: 1_000 },
+  full: { sets: 100, restMs: 15_000, settleMs: HURRIES_FOR_MS + 1_000, windowMs: 6_000, pairs: 7 },
+  tiny: { sets: 3, restMs: 500, settleMs: 200, windowMs: 1_000, pairs: 1 },
 } as const satisfies Record<Size, unknown>;
 /** Few topics keep the registrations from hiding the pulses. */
 const TOPICS = 10;
 const LOOK_EVERY_MS = 250;
 
-/** Each node's percent of one core. */
-async function loadOf({ tier }: Stage, windowMs: number): Promise<number[]> {
+/** The nodes' mean percent of one core. */
+async function loadOf({ tier, brokers }: Stage, isOn: boolean, size: Size): Promise<number> {
+  const { settleMs, windowMs } = SIZES[size];
+  await brokers['idc-a'].process.ask({ ask: 'pulse', isOn }, z.literal(true));
+  // When pulses stop, the nodes check the masters' hosts for a while.
+  await pause(settleMs);
   const { nodes } = must(tier.pollux, 'the tier is of pollux');
-  const timesMs = (): number[] => nodes.map((node) => scheduledTimeMs(node.pid()));
-  const before = timesMs();
+  const timeMs = (): number => mean(nodes.map((node) => scheduledTimeMs(node.pid())));
+  const beforeMs = timeMs();
   await pause(windowMs);
-  return timesMs().map((timeMs, at) => (100 * (timeMs - (before[at] ?? 0))) / windowMs);
+  return (100 * (timeMs() - beforeMs)) / windowMs;
 }
 
 async function measure(size: Size, progress: Progress, selection: Selection): Promise<Outcome> {
   lookEvery(LOOK_EVERY_MS);
-  const { restMs, windowMs } = SIZES[size];
+  const { restMs, pairs } = SIZES[size];
   const sets = selection.groups ?? SIZES[size].sets;
-  const rows = await closing(async (defer) => {
+  const rows: { pair: number; percentWith: number; percentWithout: number }[] = [];
+  await closing(async (defer) => {
     const plan = { sets, topics: TOPICS, restMs, layout: selection.layout, leaderSite: 'idc-a' } as const;
     const stage = await prepareStandIns(polluxStarter(size), plan, defer);
-    progress(`${sets} sets have registered; measuring without pulses`);
-    const without = await loadOf(stage, windowMs);
-    await stage.brokers['idc-a'].process.ask({ ask: 'pulse' }, z.literal(true));
-    progress('measuring with pulses');
-    await pause(restMs);
-    const withPulses = await loadOf(stage, windowMs);
-    return stage.tier.nodes.map(({ site }, at) => ({
-      site,
-      percentWithout: without[at] ?? Number.NaN,
-      percentWith: withPulses[at] ?? Number.NaN,
-    }));
+    for (let pair = 1; pair <= pairs; pair += 1) {
+      progress(`measuring ${sets} sets with and without pulses, ${pair} of ${pairs}`);
+      const percentWith = await loadOf(stage, true, size);
+      rows.push({ pair, percentWith, percentWithout: await loadOf(stage, false, size) });
+    }
   });
-  const figure = mean(rows.map(({ percentWith }) => percentWith));
-  const peer = mean(rows.map(({ percentWithout }) => percentWithout));
+  const figure = median(rows.map(({ percentWith }) => percentWith));
+  const peer = median(rows.map(({ percentWithout }) => percentWithout));
   return {
     figure,
     peer,

@@ -61,6 +61,8 @@ export class StandInBroker {
   readonly #epochs: number[] = [];
   #leader: string | null = null;
   #masterSinceWallMs: number | null = null;
+  /** Null until the pulses are switched for the first time. */
+  #sendsPulses: boolean | null = null;
 
   constructor(plan: StandInPlan) {
     this.#plan = plan;
@@ -130,12 +132,17 @@ export class StandInBroker {
     return isMaster;
   }
 
-  /** From now on, this broker sends the pulses of pollux's plug-in while it is the master. */
-  startPulses(): void {
+  /** Switches the pulses of pollux's plug-in on or off. Only a master sends them. */
+  setPulses(isOn: boolean): void {
+    if (this.#sendsPulses === null) this.#startPulses();
+    this.#sendsPulses = isOn;
+  }
+
+  #startPulses(): void {
     const { set, controllers } = this.#plan;
     const fields = fieldsOf({ brokerName: set, brokerId: this.#id });
     void repeat(PERIODS_MS.pulse, () => {
-      if (this.#masterSinceWallMs === null) return;
+      if (!this.#sendsPulses || this.#masterSinceWallMs === null) return;
       for (const controller of controllers)
         this.#connectionTo(controller).tell({ code: REQUEST.pulse, fields });
     });

@@ -22,7 +22,7 @@ const question = z.discriminatedUnion('ask', [
   z.strictObject({ ask: z.literal('arrange') }),
   /** The answer has the wall time at which each master among these brokers took its role. */
   z.strictObject({ ask: z.literal('masters') }),
-  z.strictObject({ ask: z.literal('pulse') }),
+  z.strictObject({ ask: z.literal('pulse'), isOn: z.boolean() }),
 ]);
 
 const brokers: StandInBroker[] = [];
@@ -57,7 +57,7 @@ answerQuestions(question, async (asked) => {
     case 'arrange':
       return (await Promise.all(brokers.map((broker) => broker.arrange()))).every(Boolean);
     case 'pulse':
-      for (const broker of brokers) broker.startPulses();
+      for (const broker of brokers) broker.setPulses(asked.isOn);
       return true;
     case 'masters':
       return brokers.flatMap(({ masterSinceWallMs }) => masterSinceWallMs ?? []);
