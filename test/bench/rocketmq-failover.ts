@@ -52,6 +52,8 @@ const TOPIC = topicOf(SET.name);
 /** So many acknowledged sends show that the producer is at work. */
 const ENOUGH_SENDS = 20;
 const RESUME_WITHIN_MS = 60_000;
+/** Under stock controllers, a former master often does not rejoin by itself, and is restarted after this time. */
+const STOCK_REJOINS_WITHIN_MS = 12_000;
 const LOOK_EVERY_MS = 500;
 
 type Strike = (ground: RocketmqGround, master: Broker) => Promise<unknown>;
@@ -81,7 +83,7 @@ const MAINTENANCE: readonly string[] = ['stopped', 'planned'];
 /** Whether the set has all its members again. Under stock controllers it may not, even after restarts of its brokers. */
 async function becomesWhole(ground: RocketmqGround): Promise<boolean> {
   try {
-    await ground.settle();
+    await ground.settle(STOCK_REJOINS_WITHIN_MS);
     return true;
   } catch (error) {
     if (ground.tier.kind === 'stock') return false;
@@ -117,7 +119,7 @@ async function restoreFirstMaster(ground: RocketmqGround): Promise<void> {
     await ground.electMaster(first);
     return false;
   });
-  await ground.settle();
+  await ground.settle(STOCK_REJOINS_WITHIN_MS);
 }
 
 async function measureGap(

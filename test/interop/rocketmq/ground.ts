@@ -146,6 +146,6 @@ export type RocketmqGround = {
   /** Each set, or the named one, has a master and all its brokers in sync, and each node's route shows all of them. */
   whole(only?: SetName): Promise<void>;
   /** The same; of a stock tier, whatever stays out of step is started anew by hand. Names what was. */
-  settle(): Promise<readonly string[]>;
+  settle(stockRejoinsWithinMs?: number): Promise<readonly string[]>;
   close(): Promise<void>;
 };

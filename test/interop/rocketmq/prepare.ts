@@ -217,20 +217,20 @@ function conductOf(
     if (broker === undefined) throw new Error(`${set} has no master`);
     return broker;
   };
-  const whole = async (only?: string): Promise<void> => {
+  const whole = async (only?: string, withinMs?: number): Promise<void> => {
     let last: string | null = null;
     const isWhole = async (): Promise<boolean> => {
       last = await whatIsNotWhole(only);
       return last === null;
     };
-    await eventually('all is whole', isWhole).catch((error: unknown) => {
+    await eventually('all is whole', isWhole, withinMs).catch((error: unknown) => {
       throw new Error(`${String(error)}: ${last}`);
     });
   };
   /** A broker that stays out of step is started anew, which is what an operator would do. */
-  const settle = async (): Promise<readonly string[]> => {
+  const settle = async (stockRejoinsWithinMs?: number): Promise<readonly string[]> => {
     try {
-      await whole();
+      await whole(undefined, tier.kind === 'stock' ? stockRejoinsWithinMs : undefined);
       return [];
     } catch (error) {
       if (tier.kind !== 'stock') throw error;
