@@ -256,16 +256,16 @@ const BUGS: readonly Bug[] = [
   },
   {
     name: 'hand-over-without-a-hold',
-    file: 'master-closure.ts',
+    file: 'send-hold.ts',
     find: 'askToHold(sets, run, master, HOLD_MS,',
     replace: 'askToHold(sets, run, master, 0,',
     shownBy: ['hand-over', 'a stop'],
   },
   {
     name: 'leave-a-hold-to-expire',
-    file: 'master-closure.ts',
-    find: '      !isDeposed &&\n',
-    replace: '      false &&\n',
+    file: 'send-hold.ts',
+    find: 'set.masterEpoch === closure.masterEpoch &&',
+    replace: 'false &&',
     shownBy: ['hand-over', 'a move'],
   },
   {

@@ -124,7 +124,9 @@ export function objectionToChoice(
       if (master === undefined && search.reason === 'drill') return `master ${set.master} did not answer`;
       if (search.unsafe || master === undefined || master.id === chosen.id) return null;
       // Offsets from different times cannot measure the lag. Rely on the target's membership in the sync state set instead.
-      const isComparable = master.byHeartbeat === undefined && chosen.byHeartbeat === undefined;
+      // A hold makes the slave catch up.
+      const isComparable =
+        search.hold === undefined && master.byHeartbeat === undefined && chosen.byHeartbeat === undefined;
       const isClose = !isComparable || master.maxOffset - chosen.maxOffset <= PLANNED_LAG_BYTES;
       // A member's epoch file can lack the committed epoch, if that epoch or the one before it has no messages.
       if (isClose && master.epoch <= Math.max(chosen.epoch, set.masterEpoch)) return null;

@@ -1,10 +1,10 @@
 /**
  * Keeps sends away from a running master during a planned election, so that none is in flight when it steps down.
  *
- * A master with `handsOver` holds them in memory, and then forwards them to its successor. Any other master is closed, and
+ * A master with `handsOver` holds them (`send-hold.ts`), and then forwards them to its successor. Any other master is closed, and
  * refuses them: if it is newer than 5.3.3, it would answer SEND_OK to the sends in flight, although no slave has them.
  *
- * Invariant: a hold and a closure expire at the broker, so no failure of a node leaves a master without sends. A move with a
+ * Invariant: a closure expires at the broker, so no failure of a node leaves a master without sends. A move with a
  * closure counts as lossless only if the old master says, after it has stepped down, that it is still closed.
  */
 
@@ -15,15 +15,12 @@ import { type Refusal, refused } from '../../primitives/refusal.ts';
 import { masterBrokerOf, stepsDownSafely } from '../../state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
 import { knownObstacle } from './broker-access.ts';
-import type { OnAnswer } from './broker-asks.ts';
 import { noteSteppedDownClosed, recordOf } from './records.ts';
 import { beginSearch, type JudgeAgain, type NewSearch } from './search-master.ts';
+import { endHold, HOLD_MS } from './send-hold.ts';
 import type { Closure, SetContext, SetRun } from './set-context.ts';
 
-/** The plug-in holds sends for no longer, because a client gives a send 3 s by default. */
-const HOLD_MS = 2_000;
-/** A master answers a hold within half a second, even if its slaves lag. */
-const HOLD_ANSWER_MS = 1_000;
+const EARLIER_MOVE = 'an earlier move is still ending; try again in a few seconds';
 
 /** Returns the master if it has to hold or to refuse sends for a planned election, and the nodes can send it requests. */
 function masterToClose(sets: SetContext, set: BrokerSet, run: SetRun, now: Instant): Broker | null {
@@ -45,31 +42,12 @@ function abandonMove(
   sets.answerAll(run, refused(code, `No master was elected for broker set ${set.name}: ${why}.`));
 }
 
-function closureText({ handsOver }: Broker, answer: RocketmqProbeAnswer): string {
-  if (handsOver)
-    return answer.kind === 'acknowledged' ? 'the master held its sends' : 'sends in flight may have failed';
+function closureText(answer: RocketmqProbeAnswer): string {
   if (answer.kind === 'acknowledged') return 'the master was closed for sends';
   return `the master could not be closed for sends${answer.kind === 'refused' ? `: ${answer.error}` : ''}`;
 }
 
-/** Asks the master to hold its sends, through the node that has last reached it. */
-function askToHold(
-  sets: SetContext,
-  run: SetRun,
-  master: Broker,
-  forMs: number,
-  now: Instant,
-  onAnswer: OnAnswer,
-): boolean {
-  const question = {
-    address: master.address,
-    ask: { kind: 'holdSends', forMs },
-    timeoutMs: HOLD_ANSWER_MS,
-  } as const;
-  return sets.asks.ask(question, run.access.get(master.id)?.answered?.via ?? null, now, onAnswer);
-}
-
-/** Stops the master's sends, and then begins a planned election. If they cannot be stopped, the election begins anyway. */
+/** Begins a planned election, for which the master's sends are stopped. If they cannot be stopped, it goes on anyway. */
 export function beginPlannedSearch(
   sets: SetContext,
   set: BrokerSet,
@@ -81,6 +59,16 @@ export function beginPlannedSearch(
   const master = search.unsafe ? null : masterToClose(sets, set, run, now);
   if (master === null) {
     beginSearch(sets, set, run, search, now, judgeAgain);
+    return;
+  }
+  // A hold has ended with its master's epoch.
+  if (run.closure?.master.handsOver && run.closure.masterEpoch !== set.masterEpoch) run.closure = null;
+  if (run.closure !== null) {
+    abandonMove(sets, set, run, 'busy', EARLIER_MOVE);
+    return;
+  }
+  if (master.handsOver) {
+    beginSearch(sets, set, run, { ...search, hold: 'due' }, now, judgeAgain);
     return;
   }
   const closure: Closure = {
@@ -98,9 +86,8 @@ export function beginPlannedSearch(
     // A failover that has started in the meantime takes precedence.
     if (current.masterEpoch !== set.masterEpoch || run.search !== null || sets.awaitsProposal(run, at))
       return;
-    const detail = `${search.detail}; ${closureText(master, answer)}`;
-    if (answer.kind === 'answeredError' && !master.handsOver)
-      abandonMove(sets, current, run, 'notCaughtUp', answer.remark);
+    const detail = `${search.detail}; ${closureText(answer)}`;
+    if (answer.kind === 'answeredError') abandonMove(sets, current, run, 'notCaughtUp', answer.remark);
     else beginSearch(sets, current, run, { ...search, detail }, at, judgeAgain);
   };
   const ask = {
@@ -108,15 +95,8 @@ export function beginPlannedSearch(
     slaveAddress: set.brokers.get(search.wanted ?? 0)?.address ?? '',
   } as const;
   const question = { address: master.address, ask, timeoutMs: LIMITS.masterClosedMs };
-  const isAsked = (): boolean =>
-    master.handsOver
-      ? askToHold(sets, run, master, HOLD_MS, now, onAnswer)
-      : sets.asks.ask(question, null, now, onAnswer);
-  // A hold has ended with its master's epoch.
-  const isEarlierMoveOver =
-    run.closure === null || (run.closure.master.handsOver && run.closure.masterEpoch !== set.masterEpoch);
-  if (isEarlierMoveOver && isAsked()) run.closure = closure;
-  else abandonMove(sets, set, run, 'busy', 'an earlier move is still ending; try again in a few seconds');
+  if (sets.asks.ask(question, null, now, onAnswer)) run.closure = closure;
+  else abandonMove(sets, set, run, 'busy', EARLIER_MOVE);
 }
 
 /** Ends the closure or the hold of a master once it has stepped down, or once its move has ended without an election. */
@@ -130,14 +110,7 @@ export function reopenMaster(sets: SetContext, set: BrokerSet, run: SetRun, now:
   if (isMoving && now.monotonicMs - closure.sinceMs < (master.handsOver ? HOLD_MS : LIMITS.masterClosedMs))
     return;
   if (master.handsOver) {
-    // The next move must not begin before the answer, because this request would end its hold.
-    const isAsked =
-      !isDeposed &&
-      askToHold(sets, run, master, 0, now, () => {
-        if (run.closure === closure) run.closure = null;
-      });
-    if (isAsked) closure.phase = 'reopening';
-    else run.closure = null;
+    endHold(sets, set, run, closure, now);
     return;
   }
   const record = hasSteppedDown && closure.phase === 'drained' ? recordOf(sets, set) : null;

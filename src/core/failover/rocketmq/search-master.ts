@@ -7,9 +7,10 @@
 
 import { aboutBrokerSet } from '../../alerts/subject.ts';
 import { SITE_NODES_SILENT_MS } from '../../detection/lost-sites.ts';
+import { must } from '../../primitives/assert.ts';
 import type { Instant } from '../../primitives/instant.ts';
 import { refused } from '../../primitives/refusal.ts';
-import { allHavePlugIn } from '../../state/rocketmq/broker-set-queries.ts';
+import { allHavePlugIn, masterBrokerOf } from '../../state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerCandidate, BrokerSet } from '../../state/rocketmq/broker-set-state.ts';
 import { nextMasterEpoch } from '../../state/rocketmq/restored-epochs.ts';
 import {
@@ -41,6 +42,7 @@ import {
 } from './periods.ts';
 import { acceptLoss, closedIdcs, noteSuspicion } from './records.ts';
 import { objectionToTakeover } from './restored-sets.ts';
+import { beginHold } from './send-hold.ts';
 import type { Search, SetContext, SetRun } from './set-context.ts';
 
 /** One heartbeat interval at default settings. Once a candidate has answered, the others are awaited only this long. */
@@ -240,7 +242,7 @@ export function driveSearch(
   judgeAgain: JudgeAgain,
 ): void {
   const { search } = run;
-  if (search === null) return;
+  if (search === null || search.hold === 'asked') return;
   const isProven = hasProvenSuccessor(sets, set, search, now);
   if (!isProven && !isCollected(search.collection, now)) return;
   if (now.monotonicMs - search.collection.startedMs >= ANSWERS_KEPT_MS) {
@@ -279,11 +281,40 @@ export function driveSearch(
     objectionToChoice(set, search, choice) ??
     objectionToLastResort(set, search, choice) ??
     objectionToTakeover(sets, set, choice.chosen);
-  if (problem === null && choice.chosen !== null) {
-    elect(sets, set, run, search, choice, choice.chosen, now);
-    return;
-  }
-  giveUp(sets, set, run, search, choice, problem, now, judgeAgain);
+  if (problem !== null || choice.chosen === null)
+    giveUp(sets, set, run, search, choice, problem, now, judgeAgain);
+  else if (search.hold === 'due') holdSends(sets, set, run, search, now, judgeAgain);
+  else elect(sets, set, run, search, choice, choice.chosen, now);
+}
+
+/** Suspends the search until the master holds its sends. */
+function holdSends(
+  sets: SetContext,
+  set: BrokerSet,
+  run: SetRun,
+  search: Search,
+  now: Instant,
+  judgeAgain: JudgeAgain,
+): void {
+  const suspended = { ...search, hold: 'asked' } as const;
+  run.search = suspended;
+  beginHold(
+    sets,
+    set,
+    run,
+    must(masterBrokerOf(set), 'a planned search has a master'),
+    now,
+    (isDrained, at) => {
+      const current = sets.setOf(set.name);
+      if (current === null || run.search !== suspended) return;
+      const detail = `${search.detail}; ${isDrained ? 'the master held its sends' : 'sends in flight may have failed'}`;
+      // A slave that confirms nothing may have failed since its answer, so it is asked again.
+      run.search = isDrained
+        ? { ...search, detail, hold: 'drained' }
+        : { ...search, detail, hold: undefined, collection: collect(sets, current, search, at, judgeAgain) };
+      judgeAgain(current, at);
+    },
+  );
 }
 
 function choose(

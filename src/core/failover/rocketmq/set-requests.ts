@@ -203,7 +203,8 @@ function designate(
   if (sets.awaitsProposal(run, now))
     return refused('busy', `Broker set ${set.name} is getting a master already.`);
   if (wasNeverMastered(set)) return firstMaster(sets, set, run, request, now);
-  const isClosed = !unsafe && run.closure?.masterEpoch === set.masterEpoch;
+  const isClosed =
+    !unsafe && (run.closure?.masterEpoch === set.masterEpoch || run.search?.hold !== undefined);
   if (run.search?.reason === 'operator' || isClosed)
     return refused('busy', `A move of ${set.name} is under way.`);
   const search = {

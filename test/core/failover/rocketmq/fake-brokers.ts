@@ -125,6 +125,8 @@ export class FakeBroker {
   confirmed = 0;
   /** How long it has acted as master beside its successor. */
   ghostSteps = 0;
+  /** Called when a hold begins. It tells whether the slaves confirm the earlier sends in time. */
+  drains: () => boolean = () => true;
   /** The messages that have got SEND_OK since the tier last collected them. */
   readonly acknowledged: string[] = [];
   readonly #heldIn = new Map<string, number>();
@@ -161,7 +163,10 @@ export class FakeBroker {
   /** Answers a node's request. */
   answer(ask: BrokerAsk): RocketmqProbeAnswer | null {
     if (ask.kind === 'awaitCopy') return this.copy;
-    if (ask.kind === 'holdSends' && this.role === 'master') this.holdsForMs = ask.forMs;
+    if (ask.kind === 'holdSends' && this.role === 'master') {
+      this.holdsForMs = ask.forMs;
+      if (ask.forMs > 0 && !this.drains()) return { kind: 'answeredError', code: 1, remark: 'unconfirmed' };
+    }
     if (ask.kind === 'closeMaster') {
       if (this.closing?.kind !== 'refused') this.closedForMs = LIMITS.masterClosedMs;
       return this.closing;

@@ -31,6 +31,16 @@ describe('a stop', () => {
     world.judge();
   });
 
+  test('of the master holds its sends only for the election, and not for the probes', () => {
+    const world = busySet();
+    world.terminate(1);
+    untilReplaced(world, 1, 300);
+    const asks = world.asked
+      .filter((line) => line.startsWith(world.leader))
+      .map((line) => line.split(' ').at(-1));
+    assert.equal(asks[asks.lastIndexOf('holdSends') + 1], 'changeRole');
+  });
+
   test('of the master passes over a slave that is being stopped too', () => {
     const world = busySet();
     // No heartbeat has announced this stop yet, so only the slave's answer to the probe does.
@@ -128,9 +138,12 @@ describe('a move', () => {
     world.judge();
   });
 
-  test('that elects nobody ends the hold at once', () => {
+  test('whose successor dies as the hold begins elects nobody, and ends the hold at once', () => {
     const world = busySet();
-    world.broker(3).stoppingMs = 0;
+    world.broker(1).drains = () => {
+      world.kill(3);
+      return false;
+    };
     assert.equal(world.elect(3).ok, false);
     world.run(200);
     assert.deepEqual([world.set.master, world.broker(1).holdsForMs], [1, 0]);
