@@ -3,7 +3,11 @@ import type { PlugInReport } from '../../../core/leader/messages.ts';
 import { splitAddress } from '../../../core/primitives/address.ts';
 import { groupName } from '../../../core/primitives/identifiers.ts';
 import { requiredMembersOf } from '../../../core/state/rocketmq/acknowledgements.ts';
-import { hurriesWhenGone, masterAddressesOf } from '../../../core/state/rocketmq/broker-set-queries.ts';
+import {
+  hurriesWhenGone,
+  masterAddressesOf,
+  masterBrokerOf,
+} from '../../../core/state/rocketmq/broker-set-queries.ts';
 import type { Broker, BrokerSet } from '../../../core/state/rocketmq/broker-set-state.ts';
 import { HANDOVER_LEVEL } from '../../../core/state/rocketmq/brokers.ts';
 import { REQUEST, RESPONSE } from '../../wire/codes.ts';
@@ -150,6 +154,7 @@ export const getReplicationState: ListenerCommand = {
     const answer = {
       masterEpoch: set.masterEpoch,
       masterBrokerId: set.master,
+      masterAddress: masterBrokerOf(set)?.address || null,
       haServerAddr: master?.haAddress ?? null,
       requiredMembers: requiredMembersOf(set, broker).join(','),
       ...slaveFactsOf(set),

@@ -14,6 +14,7 @@ import pollux.rocketmq.peers.MasterClient;
 import pollux.rocketmq.requests.ClientLibrary;
 import pollux.rocketmq.requests.HeldAnswer;
 import pollux.rocketmq.requests.Processors;
+import pollux.rocketmq.role.ControllerLink;
 
 /**
  * A successor's end of forwarding. It gives the request in an {@link Envelope} to the broker as if the client had sent it directly. So the
@@ -28,12 +29,14 @@ final class ForwardedRequests implements Processors.Interceptor {
 
   private final BrokerController broker;
   private final SlaveHosts hosts;
+  private final ControllerLink link;
   /** The clients' connections to the replaced master, by their ids there. */
   private final Cache<String, ForwardedChannel.Connection> connections =
       CacheBuilder.newBuilder().maximumSize(MOST_CONNECTIONS).expireAfterAccess(CONNECTION_KEPT_SECONDS, TimeUnit.SECONDS).build();
 
-  ForwardedRequests(BrokerController broker, SlaveHosts hosts) {
+  ForwardedRequests(BrokerController broker, SlaveHosts hosts, ControllerLink link) {
     this.broker = broker;
+    this.link = link;
     this.hosts = hosts;
   }
 
@@ -50,6 +53,7 @@ final class ForwardedRequests implements Processors.Interceptor {
     }
     Envelope envelope = new Envelope(request);
     if (!RequestKind.isForwardable(envelope.request.getCode())) return HeldAnswer.refusal("That request is not forwarded.");
+    if (envelope.epoch > broker.getReplicasManager().getMasterEpoch()) link.expectElection();
 
     HeldAnswer held = new HeldAnswer(connection, request);
     boolean awaitsAnswer = ClientLibrary.awaitsAnswer(envelope.request);

@@ -34,11 +34,14 @@ public final class Handover implements FencingReplicasManager.Listener {
   public Handover(BrokerController broker, ConsentHAService replication, ControllerLink link, SlaveHosts hosts, RemotingClient client) {
     this.broker = broker;
     Forwarder forwarder = new Forwarder(client, replication::getLocalBrokerId);
-    hold = new SendHold(broker, replication, () -> link.possibleSuccessors().forEach(address -> connections.execute(() -> forwarder.connectTo(address))));
+    hold = new SendHold(broker, replication, () -> {
+      link.expectElection();
+      link.possibleSuccessors().forEach(address -> connections.execute(() -> forwarder.connectTo(address)));
+    });
     standings = new Standings(broker.getMessageStoreConfig(), replication, link, hold);
     RecentClients recentClients = new RecentClients(broker.getBrokerConfig().getBrokerName());
     clientRequests = new ClientRequests(broker, standings, hold, forwarder, recentClients);
-    forwardedRequests = new ForwardedRequests(broker, hosts);
+    forwardedRequests = new ForwardedRequests(broker, hosts, link);
     stop = new OrderlyStop(broker, replication, link, standings, recentClients);
   }
 

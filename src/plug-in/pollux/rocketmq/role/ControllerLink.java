@@ -12,6 +12,7 @@ import java.util.concurrent.ExecutorService;
 import java.util.concurrent.Executors;
 import java.util.concurrent.ScheduledExecutorService;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 import org.apache.rocketmq.broker.BrokerController;
 import org.apache.rocketmq.common.ThreadFactoryImpl;
 import org.apache.rocketmq.remoting.RemotingClient;
@@ -41,6 +42,8 @@ public final class ControllerLink {
   private static final long POLL_PERIOD_MS = 1_000;
   /** The period while the broker cannot take writes, replicate or serve consumers without an answer. */
   private static final long URGENT_POLL_PERIOD_MS = 200;
+  /** How long a broker polls at every tick once an election was announced to it. A hold is over by then. */
+  private static final long EXPECTS_ELECTION_MS = 2_500;
   private static final long REQUEST_TIMEOUT_MS = 1_500;
   /** The pause after a refused proposal. A policy that blocks refuses the same proposal for as long as a slave is lost. */
   private static final long REFUSAL_PAUSE_MS = 1_000;
@@ -79,6 +82,8 @@ public final class ControllerLink {
   private volatile long nextProposalAtMs = Long.MIN_VALUE;
   /** The number of proposals that have failed since the last commit. */
   private volatile int failures;
+  private volatile long expectsElectionUntilMs = Long.MIN_VALUE;
+  private final AtomicBoolean isChangingRole = new AtomicBoolean();
 
   public ControllerLink(BrokerController broker, ConsentHAService replication, RemotingClient client) {
     this.broker = broker;
@@ -94,6 +99,18 @@ public final class ControllerLink {
   public void shutdown() {
     timer.shutdownNow();
     requests.shutdownNow();
+  }
+
+  /**
+   * Makes the broker take its next role from these polls. The leader's notice needs a new connection, and on a busy host its TLS handshake
+   * can outlast the hold of the clients' sends.
+   */
+  public void expectElection() {
+    expectsElectionUntilMs = Clock.monotonicMs() + EXPECTS_ELECTION_MS;
+  }
+
+  private boolean expectsElection() {
+    return Clock.monotonicMs() < expectsElectionUntilMs;
   }
 
   public boolean handsOver(Long brokerId) {
@@ -166,7 +183,8 @@ public final class ControllerLink {
     boolean isUrgent = !replication.knowsPolicy()
         || replication.masterAddress.isConnecting()
         || (epoch != null && (!epoch.cleanlinessKnown.isDone() || replication.isStopping()));
-    long periodMs = isNewRole ? 0 : isUrgent ? URGENT_POLL_PERIOD_MS : POLL_PERIOD_MS;
+    if (isNewRole) expectsElectionUntilMs = Long.MIN_VALUE;
+    long periodMs = isNewRole || expectsElection() ? 0 : isUrgent ? URGENT_POLL_PERIOD_MS : POLL_PERIOD_MS;
     long nowMs = Clock.monotonicMs();
     for (String address : addresses) {
       Node node = nodes.computeIfAbsent(address, Node::new);
@@ -222,11 +240,29 @@ public final class ControllerLink {
     node.seesNoMaster = fields.get("masterBrokerId") == null;
     int masterEpoch = Integer.parseInt(fields.get("masterEpoch"));
     replication.masterAddress.answered(masterEpoch, fields.get("haServerAddr"));
+    if (expectsElection() && fields.containsKey("masterAddress")) takeRole(masterEpoch, answer);
     MasterEpoch epoch = replication.masterEpoch();
     boolean namesThisBroker = String.valueOf(replication.getLocalBrokerId()).equals(fields.get("masterBrokerId"));
     if (epoch == null || epoch.number != masterEpoch || !namesThisBroker) return;
     epoch.commit(setIn(answer));
     epoch.setUnclean(Boolean.parseBoolean(fields.get("uncleanEpoch")));
+  }
+
+  /** Does what the leader's notice does. A role change takes long, so it gets a thread of its own. */
+  private void takeRole(int masterEpoch, RemotingCommand answer) {
+    if (masterEpoch <= broker.getReplicasManager().getMasterEpoch() || !isChangingRole.compareAndSet(false, true)) return;
+    requests.execute(() -> {
+      try {
+        Map<String, String> fields = answer.getExtFields();
+        SyncStateSet set = setIn(answer);
+        broker.getReplicasManager().changeBrokerRole(
+            Long.valueOf(fields.get("masterBrokerId")), fields.get("masterAddress"), masterEpoch, set.getSyncStateSetEpoch(), set.getSyncStateSet());
+      } catch (Exception failure) {
+        BrokerLog.LOG.warn("pollux: this broker cannot take its role in epoch {}, and waits for the leader's notice.", masterEpoch, failure);
+      } finally {
+        isChangingRole.set(false);
+      }
+    });
   }
 
   private void beginProposal(MasterEpoch epoch) {
