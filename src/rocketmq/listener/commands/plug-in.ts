@@ -134,7 +134,7 @@ function noteRefusedHosts(
 /**
  * 29003, once a second from each plug-in to every node: the committed sync state set, the master's replication address,
  * the members that the policy requires, and whether the epoch is unclean. Unlike the answer to a registration, it names
- * the epoch of that address.
+ * the epoch of that address. During a handover the plug-in asks more often, and takes its next role from the answer.
  */
 export const getReplicationState: ListenerCommand = {
   code: REQUEST.getReplicationState,

@@ -45,6 +45,8 @@ public final class ControllerLink {
   /** How long a broker polls at every tick once an election was announced to it. A hold is over by then. */
   private static final long EXPECTS_ELECTION_MS = 2_500;
   private static final long REQUEST_TIMEOUT_MS = 1_500;
+  /** A timeout closes the connection. On a busy host, each new one would otherwise be closed again before its TLS handshake has ended. */
+  private static final long RECONNECT_TIMEOUT_MS = 6_000;
   /** The pause after a refused proposal. A policy that blocks refuses the same proposal for as long as a slave is lost. */
   private static final long REFUSAL_PAUSE_MS = 1_000;
 
@@ -201,7 +203,7 @@ public final class ControllerLink {
       if (replication.isStopping()) request.addExtField(Role.STOPPING, "true");
       request.addExtField("keyDigest", SlaveKey.digestOf(SlaveKey.OWN));
       request.addExtField("refusedHosts", String.join(",", replication.slaves.hosts.refusedHosts(Clock.monotonicMs())));
-      RemotingCommand answer = client.invokeSync(node.address, request, REQUEST_TIMEOUT_MS);
+      RemotingCommand answer = client.invokeSync(node.address, request, node.answers ? REQUEST_TIMEOUT_MS : RECONNECT_TIMEOUT_MS);
       if (answer.getCode() == ResponseCode.SUCCESS) {
         adopt(node, answer);
       } else if (answer.getCode() == ResponseCode.REQUEST_CODE_NOT_SUPPORTED) {
