@@ -124,7 +124,7 @@ export function objectionToChoice(
       if (master === undefined && search.reason === 'drill') return `master ${set.master} did not answer`;
       if (search.unsafe || master === undefined || master.id === chosen.id) return null;
       // Offsets from different times cannot measure the lag. Rely on the target's membership in the sync state set instead.
-      // A hold makes the slave catch up.
+      // While a hold is due or drained, the offsets are from before the hold, in which the slave catches up.
       const isComparable =
         search.hold === undefined && master.byHeartbeat === undefined && chosen.byHeartbeat === undefined;
       const isClose = !isComparable || master.maxOffset - chosen.maxOffset <= PLANNED_LAG_BYTES;

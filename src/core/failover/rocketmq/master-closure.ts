@@ -47,7 +47,7 @@ function closureText(answer: RocketmqProbeAnswer): string {
   return `the master could not be closed for sends${answer.kind === 'refused' ? `: ${answer.error}` : ''}`;
 }
 
-/** Begins a planned election, for which the master's sends are stopped. If they cannot be stopped, it goes on anyway. */
+/** Begins a planned election, for which the master's sends are stopped. If the sends cannot be stopped, the election goes on anyway. */
 export function beginPlannedSearch(
   sets: SetContext,
   set: BrokerSet,

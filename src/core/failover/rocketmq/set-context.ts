@@ -67,7 +67,7 @@ export type Search = {
   readonly floor: Floor | null;
   /** Set once every member was found below the floor. All brokers are then compared, and the fullest is elected. */
   readonly isLastResort?: true;
-  /** Set if the master is to hold its sends before the election. It is removed if they could not be drained. */
+  /** Set if the master is to hold its sends before the election. Unset again if the slaves have not confirmed the earlier sends. */
   readonly hold?: 'due' | 'asked' | 'drained' | undefined;
 };
 

@@ -173,7 +173,7 @@ function stoppingAnswer({ listener, channel }: RemotingCall, set: BrokerSet): Re
   const { brokerId, epoch } = said ?? formerMasterEpoch(state, set) ?? NONE;
   const old = set.brokers.get(brokerId);
   if (old === undefined || epoch >= set.masterEpoch || !claimsToBeMaster(state, set, old)) return null;
-  // Such a master steps down safely, and can forward the sends that it holds only once it knows its successor.
+  // A master with `handsOver` steps down safely, and needs the true answer to forward its held sends.
   if (old.handsOver) return null;
   if (said === null && !mayBeOf(old, channel.host, set)) return null;
   // A guess at the connection's broker may name the wrong epoch, so it is tracked separately: the old master still gets
